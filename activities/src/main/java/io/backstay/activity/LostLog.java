@@ -23,7 +23,7 @@ import java.util.Optional;
  *             produce an image
  *   proxies:  all answered; none is receiving the volume's log or holds a diff for an archive
  *   archives: if the log was sent, all answered and none is receiving an image;
- *             none has the point                                             ({@link PointCalls})
+ *             none has the point                                             ({@link PointActivitiesImpl})
  * </pre>
  *
  * <p>A server that does not answer may have the log, so nothing counts as lost yet.

@@ -80,7 +80,8 @@ public final class ShortActivities extends WorkerInterceptorBase {
       Instant since = Instant.ofEpochMilli(info.getScheduledTimestamp());
       String waiting =
           "since %s: %s"
-              .formatted(since.truncatedTo(ChronoUnit.SECONDS), OperationCalls.reason(failure));
+              .formatted(
+                  since.truncatedTo(ChronoUnit.SECONDS), OperationActivitiesImpl.reason(failure));
       Signals.send(context, time, "news", new StepNews(since, info.getAttempt(), null, waiting));
     }
   }

@@ -63,7 +63,7 @@ class OperationsIT {
   void register() {
     servers.protect("vol0", 2);
     temporal.registerActivitiesImplementations(
-        new OperationCalls(
+        new OperationActivitiesImpl(
             new ServerCalls(servers, time), time, new StallAlarms(metrics, time), (_, _) -> true));
     temporal.setActivityHeartbeatListener(OperationProgress.class, beats::add);
     operations =
@@ -105,9 +105,11 @@ class OperationsIT {
 
   @Test
   void shortWorkIsPolledOftenAndLongWorkEverySecond() {
-    assertThat(OperationCalls.pollAfter(Duration.ZERO)).isEqualTo(Duration.ofMillis(50));
-    assertThat(OperationCalls.pollAfter(Duration.ofSeconds(20))).isEqualTo(Duration.ofMillis(200));
-    assertThat(OperationCalls.pollAfter(Duration.ofHours(3))).isEqualTo(Duration.ofSeconds(1));
+    assertThat(OperationActivitiesImpl.pollAfter(Duration.ZERO)).isEqualTo(Duration.ofMillis(50));
+    assertThat(OperationActivitiesImpl.pollAfter(Duration.ofSeconds(20)))
+        .isEqualTo(Duration.ofMillis(200));
+    assertThat(OperationActivitiesImpl.pollAfter(Duration.ofHours(3)))
+        .isEqualTo(Duration.ofSeconds(1));
   }
 
   /** Rule K3: if a server has lost its ledger entry, the operation is started again. */

@@ -60,7 +60,7 @@ class PointsIT {
   void register() {
     servers.protectLogged("log0", 4);
     temporal.registerActivitiesImplementations(
-        new PointCalls(new ServerCalls(servers, Time.system()), time));
+        new PointActivitiesImpl(new ServerCalls(servers, Time.system()), time));
     temporal.setActivityHeartbeatListener(OperationProgress.class, beats::add);
     points =
         temporal.newActivityStub(

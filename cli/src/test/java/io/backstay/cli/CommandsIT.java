@@ -13,10 +13,10 @@ import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -417,7 +417,8 @@ class CommandsIT {
   void aNewPathGivenInTemporalWaitsForAnOperator() throws Exception {
     Path file = directory.resolve("strange.img");
     writeRandom(file);
-    startInTemporal(new AddVolume.Input("strange", VolumeKind.PLAIN, file.toString(), null, null));
+    startInTemporal(
+        new AddVolumeWorkflow.Input("strange", VolumeKind.PLAIN, file.toString(), null, null));
     Await.until("it waits", () -> show("add-volume/strange").contains("run approve add"));
     group.backstay("run", "approve", "add-volume/strange").fitting("run-approve");
     group.backstay("run", "wait", "add-volume/strange").fitting("volume-add");
@@ -425,7 +426,7 @@ class CommandsIT {
 
     Path elsewhere = directory.resolve("elsewhere.img");
     RunInput<?> restore =
-        new Restore.Input(
+        new RestoreWorkflow.Input(
             "vol0", null, null, null, null, elsewhere.toString(), null, null, null, null);
     startInTemporal(restore);
     String id = restore.workflowId();
@@ -481,7 +482,7 @@ class CommandsIT {
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
         .as("nothing waits")
         .isEqualTo(6);
-    startInTemporal(new ClearVolume.Input("vol0"));
+    startInTemporal(new ClearVolumeWorkflow.Input("vol0"));
     Await.until(
         "it waits for an operator (rule U3)",
         () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));

@@ -143,7 +143,7 @@ class ModuleTableIT {
         .should()
         .beFreeOfCycles()
         .check(House.classes());
-    for (String module : List.of("client", "gateway", "host", "cli"))
+    for (String module : List.of("workflow", "client", "gateway", "host", "cli"))
       SlicesRuleDefinition.slices()
           .matching("io.backstay.%s.(*)..".formatted(module))
           .should()

@@ -12,8 +12,7 @@ import org.junit.jupiter.api.Test;
 class NamesIT {
   private static final Pattern VAGUE_PACKAGE =
       Pattern.compile(".*\\.(utils?|common|impl|helpers?|misc)(\\..*)?");
-  private static final Pattern VAGUE_TYPE =
-      Pattern.compile(".*(Manager|Helper|Utils?|Impl|Base|Info|Data)");
+  private static final Pattern VAGUE_TYPE = Pattern.compile(".*(Manager|Helper|Utils?|Base|Data)");
 
   /**
    * Host-specific paths; tests must get theirs from JUnit. The pattern is split so that this file

@@ -18,10 +18,10 @@ import io.backstay.twin.FileDamage;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -228,17 +228,17 @@ class DamagedFilesIT {
 
   private static void take(FailingGroup failing, Step step) throws Exception {
     switch (step) {
-      case Step.Run(Replicate.Input run) -> {
+      case Step.Run(ReplicateWorkflow.Input run) -> {
         if (FailingGroup.facts(failing.server(run.to())).isEmpty())
           failing.add(failing.server(run.to()));
         String from = run.archive() == null ? "a0" : run.archive();
         failing.done(
             failing.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
       }
-      case Step.Run(io.backstay.workflow.Heal.Input run) ->
+      case Step.Run(io.backstay.workflow.recovery.HealWorkflow.Input run) ->
           failing.done(
               failing.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
-      case Step.Run(HashBackup.Input run) -> {
+      case Step.Run(HashBackupWorkflow.Input run) -> {
         TwinGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
         var work = new Work.HashBackup(to.self.name(), to.address, 0);
         var sent =
@@ -250,12 +250,12 @@ class DamagedFilesIT {
                 .filter(point -> point.gid() >= sent.gid())
                 .isPresent());
       }
-      case Step.Run(FullBackup.Input run) -> {
+      case Step.Run(FullBackupWorkflow.Input run) -> {
         failing.backUp(run.archive() == null ? "a0" : run.archive());
         // The image becomes a point when its log has arrived.
         LoggedSource.await(() -> !failing.group.points().isEmpty());
       }
-      case Step.Run(AddVolume.Input _) -> failing.add(failing.group.storage);
+      case Step.Run(AddVolumeWorkflow.Input _) -> failing.add(failing.group.storage);
       case Step.Kick kick -> {
         for (TwinGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
           proxy.service.answer(TwinGroup.WORKER, new Command.Kick(kick.volume()));

@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;

@@ -2,9 +2,9 @@ package io.backstay.roles;
 
 import static io.backstay.roles.TwinGroup.MIB;
 
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Copy.Kind;
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Copy;
+import io.backstay.diagnosis.Copy.Kind;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import java.nio.charset.StandardCharsets;

@@ -1,9 +1,9 @@
 package io.backstay.roles;
 
-import io.backstay.recovery.Choice;
-import io.backstay.recovery.Conditions;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Copy.Kind;
+import io.backstay.diagnosis.Choice;
+import io.backstay.diagnosis.Conditions;
+import io.backstay.diagnosis.Copy;
+import io.backstay.diagnosis.Copy.Kind;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;

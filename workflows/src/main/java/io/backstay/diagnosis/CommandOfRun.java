@@ -1,25 +1,25 @@
 package io.backstay.diagnosis;
 
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Resize;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.SetRetention;
-import io.backstay.workflow.SetVolume;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.SwitchTarget;
-import io.backstay.workflow.Synchronize;
-import io.backstay.workflow.VerifyAll;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.Locale;
 
 final class CommandOfRun {
@@ -28,64 +28,66 @@ final class CommandOfRun {
   static String of(RunInput<?> run) {
     return "backstay "
         + switch (run) {
-          case AddVolume.Input input -> add(input);
-          case SetVolume.Input input ->
+          case AddVolumeWorkflow.Input input -> add(input);
+          case SetVolumeWorkflow.Input input ->
               "volume set "
                   + input.volume()
                   + option("--on-log-full", input.onLogFull())
                   + option("--release-on", input.releaseOn());
-          case Resize.Input input ->
+          case ResizeWorkflow.Input input ->
               "volume resize %s --size %d".formatted(input.volume(), input.sizeBytes());
-          case ChangeStandby.Input input ->
+          case ChangeStandbyWorkflow.Input input ->
               "volume standby %s %s --on %s%s"
                   .formatted(
                       input.remove() ? "remove" : "add",
                       input.volume(),
                       input.storage(),
                       input.gone() ? " --gone" : "");
-          case SwitchTarget.Input input ->
+          case SwitchTargetWorkflow.Input input ->
               "target set %s %s --yes".formatted(input.volume(), input.to());
-          case Replicate.Input input ->
+          case ReplicateWorkflow.Input input ->
               "replicate %s --to %s%s"
                   .formatted(input.volume(), input.to(), option("--archive", input.archive()));
-          case ChangePrimary.Input input ->
+          case ChangePrimaryWorkflow.Input input ->
               "primary set %s %s%s"
                   .formatted(input.volume(), input.to(), input.acceptGap() ? " --accept-gap" : "");
-          case Synchronize.Input input ->
+          case SynchronizeWorkflow.Input input ->
               "synchronize %s --archive %s%s"
                   .formatted(input.volume(), input.archive(), input.stop() ? " --stop" : "");
-          case HashBackup.Input input ->
+          case HashBackupWorkflow.Input input ->
               "backup hash " + input.volume() + option("--archive", input.archive());
-          case FullBackup.Input input ->
+          case FullBackupWorkflow.Input input ->
               "backup full " + input.volume() + option("--archive", input.archive());
-          case Heal.Input input -> "heal " + input.volume() + option("--archive", input.archive());
-          case RestoreSource.Input input ->
+          case HealWorkflow.Input input ->
+              "heal " + input.volume() + option("--archive", input.archive());
+          case RestoreSourceWorkflow.Input input ->
               "restore %s --in-place%s"
                   .formatted(input.volume(), option("--archive", input.archive()));
-          case Restore.Input input ->
+          case RestoreWorkflow.Input input ->
               "restore %s%s%s"
                   .formatted(
                       input.volume(),
                       option("--to", input.to()),
                       option("--archive", input.archive()));
-          case SetRetention.Input input ->
+          case SetRetentionWorkflow.Input input ->
               "retain set %s%s %s"
                   .formatted(
                       input.volume(),
                       option("--archive", input.archive()),
                       CopyRetention.options(input.policy()));
-          case Snapshot.Input input -> "snapshot take " + input.volume();
-          case RestoreDrill.Input input ->
+          case SnapshotWorkflow.Input input -> "snapshot take " + input.volume();
+          case RestoreDrillWorkflow.Input input ->
               "drill restore --volume " + input.volume() + option("--archive", input.archive());
-          case VerifyAll.Input input -> "verify --full" + option("--archive", input.archive());
-          case VerifyRestore.Input input ->
+          case VerifyAllWorkflow.Input input ->
+              "verify --full" + option("--archive", input.archive());
+          case VerifyRestoreWorkflow.Input input ->
               "verify " + input.volume() + option("--archive", input.archive());
-          case VerifySource.Input input -> "verify %s --source".formatted(input.volume());
+          case VerifySourceWorkflow.Input input -> "verify %s --source".formatted(input.volume());
           default -> throw new IllegalArgumentException(run.workflowType() + " repairs nothing");
         };
   }
 
-  private static String add(AddVolume.Input run) {
+  private static String add(AddVolumeWorkflow.Input run) {
     return "volume add %s --kind %s%s%s%s --on %s --archive %s"
         .formatted(
             run.volume(),

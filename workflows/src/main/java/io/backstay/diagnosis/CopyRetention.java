@@ -6,7 +6,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.SharedRetentions;
+import io.backstay.workflow.retention.SharedRetentions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

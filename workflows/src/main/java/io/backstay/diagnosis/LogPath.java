@@ -10,11 +10,9 @@ import io.backstay.model.Shipping;
 import io.backstay.policy.DurationText;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
-import io.backstay.recovery.Evidence;
-import io.backstay.recovery.Way;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -70,7 +68,7 @@ final class LogPath {
 
   private Problem withoutProxy() {
     var settings =
-        new SetVolume.Input(
+        new SetVolumeWorkflow.Input(
             record.volume(), List.of("p0"), null, null, null, null, null, null, null);
     return late(
         "its log is not sent to an archive, because the volume has no proxy",
@@ -164,7 +162,7 @@ final class LogPath {
         new Remedy(
             Way.FULL_BACKUP,
             List.of(
-                new Step.Run(new FullBackup.Input(record.volume(), null, null)),
+                new Step.Run(new FullBackupWorkflow.Input(record.volume(), null, null)),
                 new Step.ByHand(
                     "delete the files proxy/volumes/%s/spool/aside-* on %s"
                         .formatted(record.volume(), proxy))),
@@ -237,7 +235,7 @@ final class LogPath {
     return Remedy.harmless(
         Way.SEND_AGAIN,
         new Step.Run(
-            new SetVolume.Input(
+            new SetVolumeWorkflow.Input(
                 record.volume(), null, releaseOn, null, null, null, null, onLogFull, null)));
   }
 

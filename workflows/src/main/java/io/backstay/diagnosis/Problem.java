@@ -1,8 +1,5 @@
 package io.backstay.diagnosis;
 
-import io.backstay.recovery.Choice;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Copy;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;

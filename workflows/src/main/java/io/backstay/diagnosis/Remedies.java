@@ -1,28 +1,24 @@
 package io.backstay.diagnosis;
 
+import io.backstay.diagnosis.Copy.Kind;
 import io.backstay.model.LogPlan;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
-import io.backstay.recovery.Choice;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Copy.Kind;
-import io.backstay.recovery.Evidence;
-import io.backstay.recovery.Way;
 import io.backstay.wire.BucketFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.SwitchTarget;
-import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -33,7 +29,7 @@ import java.util.Optional;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Converts the {@link io.backstay.recovery.Way} of repairing a copy into steps (rule P6). */
+/** Converts the {@link io.backstay.diagnosis.Way} of repairing a copy into steps (rule P6). */
 record Remedies(Evidence evidence, Site site) {
 
   Remedy of(Copy finding, Choice choice) {
@@ -55,7 +51,7 @@ record Remedies(Evidence evidence, Site site) {
       case SWITCH_TARGET ->
           new Remedy(
               way,
-              List.of(new Step.Run(new SwitchTarget.Input(volume(), from.server(), true))),
+              List.of(new Step.Run(new SwitchTargetWorkflow.Input(volume(), from.server(), true))),
               "writes that your RAID did not send to " + from.server(),
               "make sure that your RAID has kept %s up to date".formatted(from.server()));
       case REPLICATE -> new Remedy(way, replicate(finding, from), "", "");
@@ -68,7 +64,7 @@ record Remedies(Evidence evidence, Site site) {
               way,
               List.of(
                   new Step.Run(
-                      new HashBackup.Input(
+                      new HashBackupWorkflow.Input(
                           volume(), null, record().unlessPrimary(evidence.comparedWith(finding))))),
               "the points in time between the last restore point and this backup; all"
                   + " existing restore points are kept",
@@ -120,7 +116,7 @@ record Remedies(Evidence evidence, Site site) {
         .flatMap(Collection::stream)
         .flatMap(archive ->
             buckets(archive)
-                .map(bucket -> new Replicate.Input(volume(), archive, bucket, null, null)))
+                .map(bucket -> new ReplicateWorkflow.Input(volume(), archive, bucket, null, null)))
         .findFirst()
         .map(run -> Remedy.harmless(Way.REPLICATE, new Step.Run(run)));
   }
@@ -139,8 +135,8 @@ record Remedies(Evidence evidence, Site site) {
 
   /** Re-adds the storage server as a standby, if it is available. */
   private Remedy standby(Way way, Copy finding) {
-    var forget = new ChangeStandby.Input(volume(), finding.server(), null, true, true);
-    var add = new ChangeStandby.Input(volume(), finding.server(), null, null, null);
+    var forget = new ChangeStandbyWorkflow.Input(volume(), finding.server(), null, true, true);
+    var add = new ChangeStandbyWorkflow.Input(volume(), finding.server(), null, null, null);
     if (!evidence.answers(finding.server())) return Remedy.harmless(way, new Step.Run(forget));
     return new Remedy(
         way,
@@ -156,12 +152,13 @@ record Remedies(Evidence evidence, Site site) {
     if (evidence.answers(archive))
       return List.of(
           new Step.Run(
-              new Replicate.Input(
+              new ReplicateWorkflow.Input(
                   volume(), archive, record().unlessPrimary(from.server()), null, null)));
     if (archive.equals(record().primary()))
-      return List.of(new Step.Run(new ChangePrimary.Input(volume(), from.server(), !isLogged)));
+      return List.of(
+          new Step.Run(new ChangePrimaryWorkflow.Input(volume(), from.server(), !isLogged)));
     return isLogged && record().archives().contains(archive)
-        ? List.of(new Step.Run(new Synchronize.Input(volume(), archive, true, null)))
+        ? List.of(new Step.Run(new SynchronizeWorkflow.Input(volume(), archive, true, null)))
         : List.of();
   }
 
@@ -173,7 +170,9 @@ record Remedies(Evidence evidence, Site site) {
     if (!evidence.answers(archive)) return List.of();
     List<Step> steps = new ArrayList<>();
     if (evidence.at(archive).isEmpty()) steps.add(addAgain());
-    steps.add(new Step.Run(new FullBackup.Input(volume(), null, record().unlessPrimary(archive))));
+    steps.add(
+        new Step.Run(
+            new FullBackupWorkflow.Input(volume(), null, record().unlessPrimary(archive))));
     return steps;
   }
 
@@ -217,7 +216,7 @@ record Remedies(Evidence evidence, Site site) {
             .map(LogPlan::path)
             .filter(path -> own.filter(place -> place.log().equals(path)).isEmpty());
     return new Step.Run(
-        new AddVolume.Input(
+        new AddVolumeWorkflow.Input(
             record.volume(),
             record.kind(),
             isOwn ? null : record.device(),
@@ -244,7 +243,8 @@ record Remedies(Evidence evidence, Site site) {
         from.kind() == Kind.ARCHIVE
             ? record().unlessPrimary(from.server())
             : record().unlessPrimary(evidence.comparedWith(from));
-    return new Step.Run(new RestoreSource.Input(volume(), null, null, null, null, archive, null));
+    return new Step.Run(
+        new RestoreSourceWorkflow.Input(volume(), null, null, null, null, archive, null));
   }
 
   private Remedy restore(Way way, Copy from) {
@@ -254,7 +254,7 @@ record Remedies(Evidence evidence, Site site) {
         isThere
             ? restoreInPlace(from)
             : new Step.Run(
-                new Restore.Input(
+                new RestoreWorkflow.Input(
                     volume(),
                     null,
                     null,

@@ -1,6 +1,5 @@
 package io.backstay.diagnosis;
 
-import io.backstay.recovery.Way;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

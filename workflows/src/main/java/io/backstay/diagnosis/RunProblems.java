@@ -6,9 +6,8 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.StuckRun;
 import io.backstay.policy.BucketChoice;
 import io.backstay.policy.IdleSchedule;
-import io.backstay.recovery.Way;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -88,7 +87,7 @@ public final class RunProblems {
   private static boolean isFilledSoon(IdleSchedule idle, Collection<ScheduleRecord> schedules) {
     return idle.reason() == IdleSchedule.Reason.NO_COPY
         && schedules.stream()
-            .filter(one -> !one.paused() && one.run().equals(Replicate.class.getSimpleName()))
+            .filter(one -> !one.paused() && one.run().equals(ReplicateWorkflow.TYPE))
             .anyMatch(one -> idle.archive().equals(one.with().get("to")));
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.diagnosis;
 
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
 import java.util.List;
 import java.util.Locale;
 

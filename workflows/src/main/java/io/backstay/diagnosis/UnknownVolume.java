@@ -1,7 +1,6 @@
 package io.backstay.diagnosis;
 
 import io.backstay.model.Names;
-import io.backstay.recovery.Way;
 import io.backstay.wire.Reply;
 import java.util.ArrayList;
 import java.util.List;

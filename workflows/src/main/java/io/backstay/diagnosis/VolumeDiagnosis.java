@@ -10,31 +10,23 @@ import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.policy.UnverifiedSource;
-import io.backstay.recovery.Choice;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Conditions;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Evidence;
-import io.backstay.recovery.Examination;
-import io.backstay.recovery.Way;
-import io.backstay.recovery.Ways;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubFacts;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Resize;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.SetRetention;
-import io.backstay.workflow.SharedRetentions;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.Synchronize;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.retention.SharedRetentions;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -134,7 +126,7 @@ public final class VolumeDiagnosis {
                 Remedy.harmless(
                     Way.SEND_AGAIN,
                     new Step.Run(
-                        new VerifySource.Input(
+                        new VerifySourceWorkflow.Input(
                             record.volume(), record.unlessPrimary(archive), null)))));
   }
 
@@ -315,24 +307,26 @@ public final class VolumeDiagnosis {
                   Way.REPLICATE,
                   new Step.Run(
                       hasCopies
-                          ? new Heal.Input(volume, server, null)
+                          ? new HealWorkflow.Input(volume, server, null)
                           : damage(server).isPresent()
-                              ? new FullBackup.Input(volume, null, archive)
-                              : new HashBackup.Input(volume, null, archive))));
+                              ? new FullBackupWorkflow.Input(volume, null, archive)
+                              : new HashBackupWorkflow.Input(volume, null, archive))));
       case NOT_HEALED ->
           told(
               Kind.ARCHIVE_DAMAGED,
               server,
               trouble,
               Remedy.harmless(
-                  Way.FULL_BACKUP, new Step.Run(new FullBackup.Input(volume, null, archive))));
+                  Way.FULL_BACKUP,
+                  new Step.Run(new FullBackupWorkflow.Input(volume, null, archive))));
       case DIFFERS ->
           told(
               Kind.ARCHIVE_DAMAGED,
               server,
               trouble,
               Remedy.harmless(
-                  Way.HASH_BACKUP, new Step.Run(new HashBackup.Input(volume, null, archive))));
+                  Way.HASH_BACKUP,
+                  new Step.Run(new HashBackupWorkflow.Input(volume, null, archive))));
       case DIFFS_MISSING ->
           record.streamsTo(server)
               ? Optional.empty() // Already reported as the condition of a copy.
@@ -389,12 +383,13 @@ public final class VolumeDiagnosis {
             Remedy.harmless(
                 Way.REPLICATE,
                 new Step.Run(
-                    new Replicate.Input(
+                    new ReplicateWorkflow.Input(
                         volume, archive, record().unlessPrimary(from), null, null))))
         .orElseGet(() ->
             Remedy.harmless(
                 Way.HASH_BACKUP,
-                new Step.Run(new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
+                new Step.Run(
+                    new HashBackupWorkflow.Input(volume, null, record().unlessPrimary(archive)))));
   }
 
   /** Describes any damage at the given archive that affects new points. */
@@ -413,7 +408,7 @@ public final class VolumeDiagnosis {
     Optional<Long> size = evidence.source().map(found -> found.facts().sizeBytes());
     return trouble.kind() == ReportedProblem.Kind.DEVICE_LONGER && size.isPresent()
         ? Remedy.harmless(
-            Way.HASH_BACKUP, new Step.Run(new Resize.Input(record.volume(), size.get())))
+            Way.HASH_BACKUP, new Step.Run(new ResizeWorkflow.Input(record.volume(), size.get())))
         : Remedy.byHand(
             "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
                 .formatted(record.volume()));
@@ -423,13 +418,13 @@ public final class VolumeDiagnosis {
     String volume = record.volume();
     String archive = record().unlessPrimary(late.archive());
     return switch (late.run()) {
-      case "Replicate" -> new Replicate.Input(volume, late.archive(), null, null, null);
-      case "RestoreDrill" -> new RestoreDrill.Input(volume, archive);
-      case "VerifyRestore" -> new VerifyRestore.Input(volume, null, archive);
-      case "VerifySource" -> new VerifySource.Input(volume, archive, null);
-      case "HashBackup" -> new HashBackup.Input(volume, null, archive);
-      case "Snapshot", "CommonSnapshot" -> new Snapshot.Input(volume, null, null, null);
-      default -> new FullBackup.Input(volume, null, archive);
+      case "Replicate" -> new ReplicateWorkflow.Input(volume, late.archive(), null, null, null);
+      case "RestoreDrill" -> new RestoreDrillWorkflow.Input(volume, archive);
+      case "VerifyRestore" -> new VerifyRestoreWorkflow.Input(volume, null, archive);
+      case "VerifySource" -> new VerifySourceWorkflow.Input(volume, archive, null);
+      case "HashBackup" -> new HashBackupWorkflow.Input(volume, null, archive);
+      case "Snapshot", "CommonSnapshot" -> new SnapshotWorkflow.Input(volume, null, null, null);
+      default -> new FullBackupWorkflow.Input(volume, null, archive);
     };
   }
 
@@ -455,7 +450,7 @@ public final class VolumeDiagnosis {
                     "check that you still want this policy; add --dry-run to the command to"
                         + " see what it would remove",
                     new Step.Run(
-                        new SetRetention.Input(
+                        new SetRetentionWorkflow.Input(
                             record.volume(), archive, retention.policy().get())))));
   }
 
@@ -477,7 +472,7 @@ public final class VolumeDiagnosis {
                         "remove the policy and add it again, or set a separate policy for"
                             + " this copy",
                         new Step.Run(
-                            new SetRetention.Input(record.volume(), archive, shared.get())))
+                            new SetRetentionWorkflow.Input(record.volume(), archive, shared.get())))
                     .losing("the points on %s that the policy does not keep".formatted(archive))));
   }
 
@@ -491,7 +486,7 @@ public final class VolumeDiagnosis {
             Way.REPLICATE,
             new Step.Run(
                 found.continuous()
-                    ? new Synchronize.Input(volume, found.better(), null, null)
-                    : new Replicate.Input(volume, found.better(), null, null, null))));
+                    ? new SynchronizeWorkflow.Input(volume, found.better(), null, null)
+                    : new ReplicateWorkflow.Input(volume, found.better(), null, null, null))));
   }
 }

@@ -5,13 +5,13 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
-import io.backstay.policy.AddVolumePlan;
 import io.backstay.policy.Plan;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.volume.AddVolumePlan;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,7 +27,8 @@ final class AddVolumePlanner {
     this.asked = new ServersAsked(calls);
   }
 
-  AddVolumePlan plan(Plan.Head head, AddVolume.Input input, String run) throws RefusedException {
+  AddVolumePlan plan(Plan.Head head, AddVolumeWorkflow.Input input, String run)
+      throws RefusedException {
     AddVolumePlan.Wanted wanted = input.wanted();
     CatalogView view = calls.catalog();
     Set<String> unreachable =
@@ -70,7 +71,7 @@ final class AddVolumePlanner {
 
   /** Whether this run already added the volume to the server; a retry must get the same result. */
   private boolean tookFor(String run, String server, String volume) {
-    String operation = run + "/" + AddVolume.Input.step(server);
+    String operation = run + "/" + AddVolumeWorkflow.Input.step(server);
     return calls.asked(server, new Command.Watch(operation, volume))
             instanceof Reply.Operation known
         && known.report().state() == OperationReport.State.DONE;

@@ -15,17 +15,17 @@ import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
 import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointPlan;
-import io.backstay.policy.ReplicatePlan;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.BucketFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.Rate;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.replication.ReplicatePlan;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.temporal.failure.ApplicationFailure;
 import java.time.Instant;
 import java.util.List;
@@ -61,7 +61,8 @@ record BucketPlanner(ServerCalls calls, Plan.Head head) {
         .in(new BucketUse(bucket, chosen.point().storedBytes()));
   }
 
-  ReplicatePlan upload(ProtectionRecord record, Replicate.Input input) throws RefusedException {
+  ReplicatePlan upload(ProtectionRecord record, ReplicateWorkflow.Input input)
+      throws RefusedException {
     String source =
         ArchiveChoice.of(calls.catalog(), record, Optional.ofNullable(input.archive())).name();
     choice(record.volume()).first(input.to(), List.of(source));
@@ -70,7 +71,8 @@ record BucketPlanner(ServerCalls calls, Plan.Head head) {
         head, record, source, input.to(), Rate.bytesPerSecond(input.rateLimit()));
   }
 
-  ReplicatePlan fetch(ProtectionRecord record, Replicate.Input input) throws RefusedException {
+  ReplicatePlan fetch(ProtectionRecord record, ReplicateWorkflow.Input input)
+      throws RefusedException {
     BucketChoice choice = choice(record.volume());
     ReplicatePlan.target(choice.view(), input.to(), Optional.empty());
     String archive = choice.first(input.archive(), List.of(input.to()));
@@ -90,7 +92,7 @@ record BucketPlanner(ServerCalls calls, Plan.Head head) {
             new BucketUse(input.archive(), point.storedBytes()), point.gid(), isSourceLost));
   }
 
-  private static void requireNoSeed(Replicate.Input input) throws RefusedException {
+  private static void requireNoSeed(ReplicateWorkflow.Input input) throws RefusedException {
     if (input.seed() != null)
       throw new RefusedException(RefusalCode.BAD_INPUT, "a seed file cannot be used with a bucket");
   }
@@ -121,7 +123,7 @@ record BucketPlanner(ServerCalls calls, Plan.Head head) {
   }
 
   /** The volumes of a retention schedule for a bucket: those that have points in it. */
-  List<String> retained(ForEachVolume.Input input, Instant now) {
+  List<String> retained(ForEachVolumeWorkflow.Input input, Instant now) {
     CatalogView view = calls.catalog();
     String bucket = String.valueOf(input.with().get("archive"));
     boolean isAutomatic = RetentionSchedules.isAutomatic(input.run(), input.with());

@@ -5,14 +5,14 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.policy.DrainPlan;
-import io.backstay.policy.DrainTargets;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.DrainVolume;
+import io.backstay.workflow.placement.DrainPlan;
+import io.backstay.workflow.placement.DrainTargets;
+import io.backstay.workflow.placement.DrainVolumeWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -32,7 +32,7 @@ final class DrainPlanner {
     this.asked = new ServersAsked(calls);
   }
 
-  ForEachPlan drain(Plan.Head head, Drain.Input input) throws RefusedException {
+  ForEachPlan drain(Plan.Head head, DrainWorkflow.Input input) throws RefusedException {
     CatalogView view = calls.catalog();
     Set<String> answering = new HashSet<>();
     Set<String> stale = new HashSet<>();
@@ -54,14 +54,15 @@ final class DrainPlanner {
     DrainTargets.choose(view, input.server(), to, answering, stale)
         .forEach((volume, target) -> {
           var each =
-              new DrainVolume.Input(volume, input.server(), target.orElse(null), input.acceptGap());
+              new DrainVolumeWorkflow.Input(
+                  volume, input.server(), target.orElse(null), input.acceptGap());
           Map<String, Object> fields = new TreeMap<>(Map.of("volume", volume));
           fields.put("server", input.server());
           target.ifPresent(one -> fields.put("to", one));
           fields.put("acceptGap", input.acceptGap());
           runs.add(new ForEachPlan.Each(volume, each.workflowId(), each.summary(), fields));
         });
-    return new ForEachPlan(head, input.volume(), DrainVolume.class.getSimpleName(), runs, null);
+    return new ForEachPlan(head, input.volume(), DrainVolumeWorkflow.TYPE, runs, null);
   }
 
   /** Volumes for which the storage server's record is older than the catalog's. */
@@ -75,7 +76,7 @@ final class DrainPlanner {
         .toList();
   }
 
-  DrainPlan drainVolume(Plan.Head head, DrainVolume.Input input) throws RefusedException {
+  DrainPlan drainVolume(Plan.Head head, DrainVolumeWorkflow.Input input) throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
     Set<String> servers = new TreeSet<>(record.copies());
     servers.addAll(record.archiveAndStorage(record.primary()));

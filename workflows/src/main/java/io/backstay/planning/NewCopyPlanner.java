@@ -6,19 +6,19 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.policy.NewCopiesPlan;
-import io.backstay.policy.NewCopyChoice;
-import io.backstay.policy.NewCopyChoice.Facts;
-import io.backstay.policy.NewCopyChoice.Permission;
-import io.backstay.policy.NewCopyPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.DiskFacts;
 import io.backstay.wire.PoolFacts;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
+import io.backstay.workflow.placement.NewCopiesPlan;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyChoice;
+import io.backstay.workflow.placement.NewCopyChoice.Facts;
+import io.backstay.workflow.placement.NewCopyChoice.Permission;
+import io.backstay.workflow.placement.NewCopyPlan;
+import io.backstay.workflow.placement.NewCopyWorkflow;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -93,7 +93,7 @@ public record NewCopyPlanner(ServerCalls calls) {
     return versions;
   }
 
-  NewCopiesPlan newCopies(Plan.Head head, NewCopies.Input input) {
+  NewCopiesPlan newCopies(Plan.Head head, NewCopiesWorkflow.Input input) {
     if (!input.automatic()) input.volumes().forEach(calls::volume); // Refuses an unknown name.
     CatalogView view = calls.catalog();
     Facts facts = facts(view, up(view), new Command.ListVolumes());
@@ -106,7 +106,9 @@ public record NewCopyPlanner(ServerCalls calls) {
       switch (need) {
         case NewCopyChoice.Copy copy ->
             runs.add(
-                each(new NewCopy.Input(copy.volume(), copy.from(), copy.to(), input.automatic())));
+                each(
+                    new NewCopyWorkflow.Input(
+                        copy.volume(), copy.from(), copy.to(), input.automatic())));
         case NewCopyChoice.Wait wait ->
             waiting.put(
                 wait.volume(),
@@ -114,10 +116,10 @@ public record NewCopyPlanner(ServerCalls calls) {
         case NewCopyChoice.Done _ -> {}
       }
     return new NewCopiesPlan(
-        new ForEachPlan(head, input.volume(), NewCopy.class.getSimpleName(), runs, null), waiting);
+        new ForEachPlan(head, input.volume(), NewCopyWorkflow.TYPE, runs, null), waiting);
   }
 
-  private static ForEachPlan.Each each(NewCopy.Input input) {
+  private static ForEachPlan.Each each(NewCopyWorkflow.Input input) {
     Map<String, Object> fields =
         new TreeMap<>(
             Map.of(
@@ -132,7 +134,7 @@ public record NewCopyPlanner(ServerCalls calls) {
     return new ForEachPlan.Each(input.volume(), input.workflowId(), input.summary(), fields);
   }
 
-  NewCopyPlan newCopy(Plan.Head head, NewCopy.Input input) {
+  NewCopyPlan newCopy(Plan.Head head, NewCopyWorkflow.Input input) {
     ProtectionRecord record = calls.volume(input.volume());
     CatalogView view = calls.catalog();
     Facts facts = facts(view, up(view), new Command.ListVolumes(input.volume()));

@@ -12,7 +12,7 @@ import io.backstay.policy.PointChoice.Wanted;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import io.temporal.failure.ApplicationFailure;
 import java.util.List;
 import java.util.Map;

@@ -1,22 +1,22 @@
 package io.backstay.planning;
 
 import com.fasterxml.jackson.core.type.TypeReference;
+import io.backstay.diagnosis.Choice;
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Conditions;
+import io.backstay.diagnosis.Copy;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.Way;
+import io.backstay.diagnosis.Ways;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.Plan;
-import io.backstay.policy.RecoveryPlan;
-import io.backstay.recovery.Choice;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Conditions;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Way;
-import io.backstay.recovery.Ways;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.RecoveryPlan;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -135,7 +135,8 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
           RecoveryPlan.Step.RUN,
           from,
           damage.get(),
-          Optional.of(new FullBackup.Input(record().volume(), null, record().unlessPrimary(from))),
+          Optional.of(
+              new FullBackupWorkflow.Input(record().volume(), null, record().unlessPrimary(from))),
           "");
     Remedy remedy = diagnosis.remedy(copy, choice);
     Optional<RunInput<?>> run = run(remedy);

@@ -1,16 +1,16 @@
 package io.backstay.planning;
 
 import io.backstay.activity.ServerCalls;
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.Plan;
-import io.backstay.policy.RecoveryPlan;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import io.backstay.workflow.recovery.RecoveryPlan;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;

@@ -4,12 +4,12 @@ import io.backstay.activity.ServerCalls;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.Plan;
-import io.backstay.policy.StandbyPlan;
-import io.backstay.policy.SwitchTargetPlan;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.SwitchTarget;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.StandbyPlan;
+import io.backstay.workflow.standby.SwitchTargetPlan;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -17,7 +17,7 @@ import java.util.TreeMap;
 /** Collects the facts for plans that involve a volume's standby (rule R8). */
 record StandbyPlanner(ServerCalls calls) {
 
-  StandbyPlan standby(Plan.Head head, ChangeStandby.Input input) throws RefusedException {
+  StandbyPlan standby(Plan.Head head, ChangeStandbyWorkflow.Input input) throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
     record.requireActive();
     String storage = input.storage();
@@ -46,7 +46,7 @@ record StandbyPlanner(ServerCalls calls) {
   }
 
   SwitchTargetPlan switchTarget(
-      Plan.Head head, SwitchTarget.Input input, SwitchTargetPlan.Step step)
+      Plan.Head head, SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step)
       throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
     SwitchTargetPlan.requireStandby(calls.catalog(), record, input.to());

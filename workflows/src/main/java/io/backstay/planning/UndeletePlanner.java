@@ -8,18 +8,18 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.Plan;
-import io.backstay.policy.UndeletePlan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.Undelete;
+import io.backstay.workflow.volume.UndeletePlan;
+import io.backstay.workflow.volume.UndeleteWorkflow;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
 /** Determines which servers can recover a cleared volume. */
 record UndeletePlanner(ServerCalls calls) {
-  UndeletePlan plan(Plan.Head head, Undelete.Input input) throws RefusedException {
+  UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws RefusedException {
     CatalogView view = calls.catalog();
     ServersAsked asked = new ServersAsked(calls);
     List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
@@ -52,7 +52,7 @@ record UndeletePlanner(ServerCalls calls) {
   }
 
   /** Whether a terminated run still holds the reservation. If so, this run repeats the steps. */
-  private static boolean isStillReserved(CatalogView view, Undelete.Input input) {
+  private static boolean isStillReserved(CatalogView view, UndeleteWorkflow.Input input) {
     return view.reservations().stream()
         .anyMatch(held -> held.workflowId().equals(input.workflowId()));
   }
@@ -65,7 +65,7 @@ record UndeletePlanner(ServerCalls calls) {
     return there != null && there.isEmpty();
   }
 
-  private static RefusedException nothing(Undelete.Input input) {
+  private static RefusedException nothing(UndeleteWorkflow.Input input) {
     return new RefusedException(
         Refusal.of(
                 RefusalCode.UNKNOWN_VOLUME, "no archive can undelete '%s'".formatted(input.name()))
@@ -77,7 +77,8 @@ record UndeletePlanner(ServerCalls calls) {
   }
 
   /** The run waits, because the volume may be on one of these archives (rule K4). */
-  private static RefusedException unanswered(Undelete.Input input, List<String> unreachable) {
+  private static RefusedException unanswered(
+      UndeleteWorkflow.Input input, List<String> unreachable) {
     return new RefusedException(
         Refusal.of(
                 RefusalCode.UNREACHABLE,
@@ -87,7 +88,7 @@ record UndeletePlanner(ServerCalls calls) {
             .next("Backstay will retry until the server is back"));
   }
 
-  private static RefusedException isTaken(Undelete.Input input, Recoverable cleared) {
+  private static RefusedException isTaken(UndeleteWorkflow.Input input, Recoverable cleared) {
     return new RefusedException(
         Refusal.of(RefusalCode.ALREADY_EXISTS, "another volume now has this name")
             .attempted(input.summary())

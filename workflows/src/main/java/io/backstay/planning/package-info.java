@@ -1,2 +1,2 @@
-/** Activities that collect facts for the decisions in the policy and recovery packages. */
+/** The activities that query the servers and make a workflow's plan. */
 package io.backstay.planning;

@@ -28,7 +28,7 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     return "gid %d at %s%s".formatted(point.gid(), point.time(), words(gap));
   }
 
-  static String words(Optional<Gap> gap) {
+  public static String words(Optional<Gap> gap) {
     return gap.map(missing -> ", " + missing.words()).orElse("");
   }
 

@@ -18,9 +18,9 @@ import java.util.stream.Collectors;
  * Finds servers and hosts of a group by name. The name may be omitted only if all suitable servers
  * are on one host (rules K1, K6).
  */
-record GroupServers(CatalogView view) {
+public record GroupServers(CatalogView view) {
 
-  ServerRecord named(String name, Role role) throws RefusedException {
+  public ServerRecord named(String name, Role role) throws RefusedException {
     Optional<ServerRecord> server =
         view.servers(role).stream().filter(found -> found.name().equals(name)).findFirst();
     if (server.isPresent()) return server.get();
@@ -33,18 +33,19 @@ record GroupServers(CatalogView view) {
                 .next("to see the group's servers: backstay status")));
   }
 
-  List<ServerRecord> allNamed(List<String> names, Role role) throws RefusedException {
+  public List<ServerRecord> allNamed(List<String> names, Role role) throws RefusedException {
     List<ServerRecord> servers = new ArrayList<>();
     for (String name : names) servers.add(named(name, role));
     return List.copyOf(servers);
   }
 
-  List<ServerRecord> all(Role role) {
+  public List<ServerRecord> all(Role role) {
     return view.servers(role).stream().sorted(Comparator.comparing(ServerRecord::name)).toList();
   }
 
   /** The named server, or the first suitable one. The user must choose if several hosts qualify. */
-  ServerRecord chosen(Optional<String> name, Role role, Predicate<ServerRecord> fits, String where)
+  public ServerRecord chosen(
+      Optional<String> name, Role role, Predicate<ServerRecord> fits, String where)
       throws RefusedException {
     if (name.isPresent()) return named(name.get(), role);
     List<ServerRecord> fitting = all(role).stream().filter(fits).toList();
@@ -64,7 +65,7 @@ record GroupServers(CatalogView view) {
   }
 
   /** The named host or, by default, the only host that runs a storage server or an archive. */
-  String node(Optional<String> name) throws RefusedException {
+  public String node(Optional<String> name) throws RefusedException {
     TreeSet<String> nodes =
         view.servers().stream()
             .filter(server -> server.role() == Role.STORAGE || server.role() == Role.ARCHIVE)

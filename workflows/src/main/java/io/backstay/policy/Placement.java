@@ -60,7 +60,7 @@ public final class Placement {
         servers.all(Role.ARCHIVE), servers.all(Role.STORAGE), view.volumes(), Set.of());
   }
 
-  Placement without(Set<String> notAnswering) {
+  public Placement without(Set<String> notAnswering) {
     return new Placement(archives, storages, volumes, notAnswering);
   }
 
@@ -76,7 +76,7 @@ public final class Placement {
    * @param apart {@code node}, or a label whose value must differ for each copy
    * @throws RefusedException {@code too-few-archives}, which names what is missing
    */
-  List<ServerRecord> choose(
+  public List<ServerRecord> choose(
       String volume,
       ServerRecord storage,
       List<ServerRecord> named,
@@ -113,7 +113,7 @@ public final class Placement {
    * @param staying the copies that are reachable
    * @param planned number of copies that each archive is about to get
    */
-  Optional<String> another(
+  public Optional<String> another(
       ProtectionRecord record,
       List<String> staying,
       List<String> candidates,

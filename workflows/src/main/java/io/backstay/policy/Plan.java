@@ -40,7 +40,7 @@ public interface Plan {
      */
     static Kept read(OpenRun.KeptPlan kept) throws RefusedException {
       try {
-        Class<?> type = Class.forName(Plan.class.getPackageName() + "." + kept.type());
+        Class<?> type = Class.forName(kept.type(), false, Plan.class.getClassLoader());
         return Cbor.json().readValue(kept.json(), type.asSubclass(Kept.class));
       } catch (IOException | ClassNotFoundException | ClassCastException e) {
         throw new RefusedException(

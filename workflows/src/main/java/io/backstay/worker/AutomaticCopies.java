@@ -5,8 +5,6 @@ import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.planning.NewCopyPlanner;
-import io.backstay.policy.NewCopyChoice;
-import io.backstay.policy.NewCopyChoice.Need;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -15,9 +13,11 @@ import io.backstay.wire.NewCopyFacts.InFlight;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyChoice;
+import io.backstay.workflow.placement.NewCopyChoice.Need;
+import io.backstay.workflow.placement.NewCopyWorkflow;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
@@ -36,8 +36,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the archives, and starts {@link NewCopies} when a policy's delay is over (rule Q12). Also
- * reports the progress of all new copies, whoever started them.
+ * Watches the archives, and starts {@link NewCopiesWorkflow} when a policy's delay is over (rule
+ * Q12). Also reports the progress of all new copies, whoever started them.
  */
 final class AutomaticCopies {
   private static final Logger LOG = LoggerFactory.getLogger(AutomaticCopies.class);
@@ -116,10 +116,10 @@ final class AutomaticCopies {
       return NewCopyFacts.idle(silences.down());
     }
 
-    Optional<RunRow> automatic = runs.last(new NewCopies.Input(null, true).workflowId());
+    Optional<RunRow> automatic = runs.last(new NewCopiesWorkflow.Input(null, true).workflowId());
     if (automatic.isPresent()) pauses.learn(runs, automatic.get());
     Optional<RunInput<?>> asked =
-        runs.open(new NewCopies.Input(null, false).workflowId()).flatMap(Runs.Open::input);
+        runs.open(new NewCopiesWorkflow.Input(null, false).workflowId()).flatMap(Runs.Open::input);
 
     NewCopyChoice.Facts group = planner.facts(view, up, new Command.ListVolumes());
     NewCopyChoice.Permission unattended =
@@ -143,7 +143,7 @@ final class AutomaticCopies {
         asked.isPresent() || automatic.filter(run -> run.ended().isEmpty()).isPresent();
     if (!isRunning && !queue.isEmpty()) {
       LOG.info("making new copies of {}, because an archive is down", Names.some(queue));
-      runs.start(new NewCopies.Input(queue.stream().limit(VOLUMES_MAX).toList(), true));
+      runs.start(new NewCopiesWorkflow.Input(queue.stream().limit(VOLUMES_MAX).toList(), true));
     }
 
     long bytesLeft =
@@ -162,7 +162,7 @@ final class AutomaticCopies {
   }
 
   private static boolean covers(Optional<RunInput<?>> asked, String volume) {
-    return asked.orElse(null) instanceof NewCopies.Input input
+    return asked.orElse(null) instanceof NewCopiesWorkflow.Input input
         && (input.volumes().isEmpty() || input.volumes().contains(volume));
   }
 
@@ -173,9 +173,10 @@ final class AutomaticCopies {
   private List<InFlight> inFlight() throws UnreachableException {
     List<InFlight> copies = new ArrayList<>();
     Map<String, Duration> silent = silences.silent();
-    for (String id : runs.openIds(NewCopy.class.getSimpleName())) {
+    for (String id : runs.openIds(NewCopyWorkflow.TYPE)) {
       Optional<Runs.Open> open = runs.open(id);
-      if (!(open.flatMap(Runs.Open::input).orElse(null) instanceof NewCopy.Input copy)) continue;
+      if (!(open.flatMap(Runs.Open::input).orElse(null) instanceof NewCopyWorkflow.Input copy))
+        continue;
       Optional<String> gone =
           Stream.of(copy.from(), copy.to())
               .filter(archive ->

@@ -11,7 +11,7 @@ import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.RunPayloads;
+import io.backstay.workflow.core.RunPayloads;
 import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.temporal.api.workflowservice.v1.GetSystemInfoRequest;

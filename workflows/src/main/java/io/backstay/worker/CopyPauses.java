@@ -1,12 +1,12 @@
 package io.backstay.worker;
 
 import io.backstay.policy.DurationText;
-import io.backstay.policy.NewCopyChoice;
 import io.backstay.seam.Delays;
 import io.backstay.seam.Time;
 import io.backstay.wire.NewCopyFacts.Reason;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyChoice;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -52,7 +52,7 @@ final class CopyPauses implements NewCopyChoice.Permission {
     counted = Optional.of(last.run());
     Instant ended = last.ended().get();
     if (outcome.get() instanceof Outcome.Completed done) {
-      var result = done.as(NewCopies.Result.class);
+      var result = done.as(NewCopiesWorkflow.Result.class);
       result
           .copied()
           .forEach(volume -> pause(volume, ended, "the last attempt left a copy missing"));

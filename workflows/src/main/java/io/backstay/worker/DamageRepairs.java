@@ -11,10 +11,10 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubFacts;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -100,17 +100,17 @@ final class DamageRepairs {
     String volume = record.volume();
     List<RunInput<?>> runs = new ArrayList<>();
     if (facts.trouble(ReportedProblem.Kind.DIFFS_MISSING).isPresent())
-      runs.add(new Recover.Input(volume, null));
+      runs.add(new RecoverWorkflow.Input(volume, null));
     if (facts.troubles().stream().noneMatch(ReportedProblem::invitesHeal)) return runs;
     // A heal would wait for an archive that is away, and keep retention waiting.
     for (String other : record.copiesBut(archive))
       if (Optional.ofNullable(archives.get(other))
           .flatMap(there -> there.find(volume))
           .flatMap(Reply.VolumeFacts::newest)
-          .isPresent()) runs.add(new Heal.Input(volume, archive, other));
+          .isPresent()) runs.add(new HealWorkflow.Input(volume, archive, other));
     boolean affectsNewPoints = facts.archive().flatMap(Reply.ArchiveFacts::damage).isPresent();
     if (affectsNewPoints && damage.comparable() && archive.equals(record.primary()))
-      runs.add(new HashBackup.Input(volume, null, null));
+      runs.add(new HashBackupWorkflow.Input(volume, null, null));
     return runs;
   }
 

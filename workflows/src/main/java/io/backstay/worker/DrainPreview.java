@@ -3,12 +3,13 @@ package io.backstay.worker;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.activity.ServerCalls;
 import io.backstay.model.RefusedException;
-import io.backstay.planning.Planner;
+import io.backstay.planning.PlacementPlanActivitiesImpl;
+import io.backstay.planning.PlanContext;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.seam.Time;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.DrainVolume;
+import io.backstay.workflow.placement.DrainVolumeWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
 import io.temporal.failure.ApplicationFailure;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,12 +23,14 @@ import org.jspecify.annotations.Nullable;
  */
 public record DrainPreview(String volume, @Nullable String step, @Nullable String problem) {
   /** Queries all servers without changing anything. */
-  public static List<DrainPreview> of(Servers servers, Time time, Drain.Input input)
+  public static List<DrainPreview> of(Servers servers, Time time, DrainWorkflow.Input input)
       throws RefusedException {
-    Planner planner = new Planner(new ServerCalls(servers, time), () -> false, time);
+    var planner =
+        new PlacementPlanActivitiesImpl(
+            new PlanContext(new ServerCalls(servers, time), () -> false, time));
     List<DrainPreview> previews = new ArrayList<>();
     try {
-      for (ForEachPlan.Each each : planner.drain(input).runs())
+      for (ForEachPlan.Each each : planner.planDrain(input).runs())
         previews.add(of(planner, each, input));
     } catch (ApplicationFailure e) {
       throw new RefusedException(RefusalFailure.refusal(e).orElseThrow(() -> e));
@@ -35,11 +38,13 @@ public record DrainPreview(String volume, @Nullable String step, @Nullable Strin
     return previews;
   }
 
-  private static DrainPreview of(Planner planner, ForEachPlan.Each each, Drain.Input input) {
+  private static DrainPreview of(
+      PlacementPlanActivitiesImpl planner, ForEachPlan.Each each, DrainWorkflow.Input input) {
     String to = (String) each.input().get("to");
-    var created = new DrainVolume.Input(each.volume(), input.server(), to, input.acceptGap());
+    var created =
+        new DrainVolumeWorkflow.Input(each.volume(), input.server(), to, input.acceptGap());
     try {
-      return new DrainPreview(each.volume(), planner.drainVolume(created).words(), null);
+      return new DrainPreview(each.volume(), planner.planDrainVolume(created).words(), null);
     } catch (ApplicationFailure e) {
       String problem =
           RefusalFailure.refusal(e)

@@ -7,7 +7,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.backup.HashBackupWorkflow;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
@@ -53,7 +53,7 @@ final class GapBackups {
       boolean isNew = !gap.equals(before.get(volume)) || gap.equals(begun.get(volume));
       if (isNew || !hasPoint(catalog.volumes().get(volume))) continue;
       try {
-        start.run(new HashBackup.Input(volume, null, null));
+        start.run(new HashBackupWorkflow.Input(volume, null, null));
         begun.put(volume, gap);
         LOG.info("{}: its log has a gap; starting a hash backup", volume);
       } catch (RefusedException e) {

@@ -13,10 +13,10 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -51,7 +51,7 @@ final class PrimaryFailover {
   interface Workflows {
     Optional<RunInput<?>> input(String workflowId) throws IOException;
 
-    void start(ChangePrimary.Input input) throws RefusedException, IOException;
+    void start(ChangePrimaryWorkflow.Input input) throws RefusedException, IOException;
   }
 
   private final Servers servers;
@@ -79,7 +79,7 @@ final class PrimaryFailover {
       }
 
       @Override
-      public void start(ChangePrimary.Input input) throws RefusedException, IOException {
+      public void start(ChangePrimaryWorkflow.Input input) throws RefusedException, IOException {
         runs.start(input);
       }
     };
@@ -107,12 +107,12 @@ final class PrimaryFailover {
 
   private void failOver(ProtectionRecord record, Reservation reservation, Set<String> up)
       throws IOException, InterruptedException {
-    Optional<ChangePrimary.Failover> waiting =
+    Optional<ChangePrimaryWorkflow.Failover> waiting =
         switch (workflows.input(reservation.workflowId()).orElse(null)) {
-          case FullBackup.Input backup when backup.archive() == null ->
-              Optional.of(new ChangePrimary.Failover(true, backup.rateLimit()));
-          case HashBackup.Input backup when backup.archive() == null ->
-              Optional.of(new ChangePrimary.Failover(false, backup.rateLimit()));
+          case FullBackupWorkflow.Input backup when backup.archive() == null ->
+              Optional.of(new ChangePrimaryWorkflow.Failover(true, backup.rateLimit()));
+          case HashBackupWorkflow.Input backup when backup.archive() == null ->
+              Optional.of(new ChangePrimaryWorkflow.Failover(false, backup.rateLimit()));
           case null, default -> Optional.empty();
         };
     if (waiting.isEmpty()) return;
@@ -123,7 +123,9 @@ final class PrimaryFailover {
     newest.entrySet().stream()
         .max(Map.Entry.comparingByValue())
         .ifPresent(best ->
-            start(new ChangePrimary.Input(record.volume(), best.getKey(), true, waiting.get())));
+            start(
+                new ChangePrimaryWorkflow.Input(
+                    record.volume(), best.getKey(), true, waiting.get())));
   }
 
   private void failBack(ProtectionRecord record) throws InterruptedException {
@@ -132,7 +134,7 @@ final class PrimaryFailover {
     Optional<Long> current = newestGid(record, record.primary());
     if (current.isPresent()
         && newestGid(record, preferred).filter(gid -> gid >= current.get()).isPresent())
-      start(new ChangePrimary.Input(record.volume(), preferred, false));
+      start(new ChangePrimaryWorkflow.Input(record.volume(), preferred, false));
   }
 
   /** Empty unless the archive has a restore point, and reports no damage. */
@@ -152,7 +154,7 @@ final class PrimaryFailover {
   }
 
   /** A failure must not hold up the other volumes. */
-  private void start(ChangePrimary.Input input) {
+  private void start(ChangePrimaryWorkflow.Input input) {
     startedNanos.put(input.volume(), time.nanos());
     try {
       workflows.start(input);

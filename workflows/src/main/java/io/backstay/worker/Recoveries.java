@@ -5,8 +5,8 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.grpc.StatusRuntimeException;
 import io.temporal.client.WorkflowException;
 import io.temporal.client.WorkflowUpdateException;
@@ -21,8 +21,7 @@ public final class Recoveries {
   private static final int MOST = 1000;
 
   /** Workflow types that ask an operator for approval. Both use the same id format. */
-  private static final Set<String> ASKING =
-      Set.of(Recover.class.getSimpleName(), RecoverRaft.class.getSimpleName());
+  private static final Set<String> ASKING = Set.of(RecoverWorkflow.TYPE, RecoverRaftWorkflow.TYPE);
 
   private final Runs runs;
 
@@ -35,7 +34,7 @@ public final class Recoveries {
    *
    * @param question the question that awaits an answer; empty if the recovery needs no input
    */
-  public record Open(RunRow row, Optional<Recover.Question> question) {}
+  public record Open(RunRow row, Optional<RecoverWorkflow.Question> question) {}
 
   /** All running recoveries. */
   public List<Open> open() throws UnreachableException {
@@ -46,7 +45,7 @@ public final class Recoveries {
   }
 
   /** The pending question of a volume's recovery; empty if there is none. */
-  public Optional<Recover.Question> question(String volume)
+  public Optional<RecoverWorkflow.Question> question(String volume)
       throws RefusedException, UnreachableException {
     return question(find(volume));
   }
@@ -60,12 +59,12 @@ public final class Recoveries {
   private RunKey find(String volume) throws RefusedException, UnreachableException {
     for (RunRow row : runs.list(Optional.of(volume), Runs.Which.OPEN, MOST))
       if (ASKING.contains(row.workflowType())) return row.run();
-    return runs.find(new Recover.Input(volume, null).workflowId());
+    return runs.find(new RecoverWorkflow.Input(volume, null).workflowId());
   }
 
-  private Optional<Recover.Question> question(RunKey run) {
+  private Optional<RecoverWorkflow.Question> question(RunKey run) {
     try {
-      return Optional.ofNullable(runs.stub(run).query("question", Recover.Question.class));
+      return Optional.ofNullable(runs.stub(run).query("question", RecoverWorkflow.Question.class));
     } catch (WorkflowException | StatusRuntimeException e) {
       return Optional.empty(); // No worker responded, or the run has finished.
     }
@@ -74,16 +73,18 @@ public final class Recoveries {
   /**
    * @throws RefusedException if the recovery is no longer asking this question
    */
-  public void approve(Recover.Question question) throws RefusedException, UnreachableException {
-    answer(question, new Recover.Answer(question.id(), true));
+  public void approve(RecoverWorkflow.Question question)
+      throws RefusedException, UnreachableException {
+    answer(question, new RecoverWorkflow.Answer(question.id(), true));
   }
 
   /** Like {@link #approve}. */
-  public void refuse(Recover.Question question) throws RefusedException, UnreachableException {
-    answer(question, new Recover.Answer(question.id(), false));
+  public void refuse(RecoverWorkflow.Question question)
+      throws RefusedException, UnreachableException {
+    answer(question, new RecoverWorkflow.Answer(question.id(), false));
   }
 
-  private void answer(Recover.Question question, Recover.Answer answer)
+  private void answer(RecoverWorkflow.Question question, RecoverWorkflow.Answer answer)
       throws RefusedException, UnreachableException {
     RunKey run = find(question.volume());
     try {

@@ -1,16 +1,28 @@
 package io.backstay.worker;
 
-import io.backstay.activity.CommonSnapshotCalls;
-import io.backstay.activity.Comparisons;
-import io.backstay.activity.DqliteRecoveries;
+import io.backstay.activity.CommonSnapshotActivitiesImpl;
+import io.backstay.activity.ComparisonActivitiesImpl;
+import io.backstay.activity.DqliteActivitiesImpl;
 import io.backstay.activity.Holders;
-import io.backstay.activity.MachineCalls;
-import io.backstay.activity.OperationCalls;
-import io.backstay.activity.PointCalls;
-import io.backstay.activity.Reservations;
+import io.backstay.activity.MachineActivitiesImpl;
+import io.backstay.activity.OperationActivitiesImpl;
+import io.backstay.activity.PointActivitiesImpl;
+import io.backstay.activity.ReservationActivitiesImpl;
 import io.backstay.activity.ServerCalls;
 import io.backstay.activity.StallAlarms;
-import io.backstay.planning.Planner;
+import io.backstay.planning.BackupPlanActivitiesImpl;
+import io.backstay.planning.BatchPlanActivitiesImpl;
+import io.backstay.planning.DqlitePlanActivitiesImpl;
+import io.backstay.planning.PlacementPlanActivitiesImpl;
+import io.backstay.planning.PlanContext;
+import io.backstay.planning.PointPlanActivitiesImpl;
+import io.backstay.planning.RecoveryActivitiesImpl;
+import io.backstay.planning.ReplicationPlanActivitiesImpl;
+import io.backstay.planning.RestorePlanActivitiesImpl;
+import io.backstay.planning.StandbyPlanActivitiesImpl;
+import io.backstay.planning.VerificationPlanActivitiesImpl;
+import io.backstay.planning.VmPlanActivitiesImpl;
+import io.backstay.planning.VolumePlanActivitiesImpl;
 import io.backstay.seam.Time;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.RunType;
@@ -47,15 +59,27 @@ final class Registration {
       MeterRegistry metrics,
       Time time) {
     ServerCalls calls = new ServerCalls(servers, time);
+    PlanContext plans = new PlanContext(calls, searchable, time);
     worker.registerActivitiesImplementations(
-        new Reservations(calls, holders),
-        new OperationCalls(calls, time, new StallAlarms(metrics, time), holders),
-        new PointCalls(calls, time),
-        new CommonSnapshotCalls(calls, time),
-        new Comparisons(calls, time),
-        new DqliteRecoveries(calls, time),
-        new MachineCalls(calls),
-        new Planner(calls, searchable, time),
-        new Rounds(time));
+        new ReservationActivitiesImpl(calls, holders),
+        new OperationActivitiesImpl(calls, time, new StallAlarms(metrics, time), holders),
+        new PointActivitiesImpl(calls, time),
+        new CommonSnapshotActivitiesImpl(calls, time),
+        new ComparisonActivitiesImpl(calls, time),
+        new DqliteActivitiesImpl(calls, time),
+        new MachineActivitiesImpl(calls),
+        new PointPlanActivitiesImpl(plans),
+        new BatchPlanActivitiesImpl(plans),
+        new VmPlanActivitiesImpl(plans),
+        new PlacementPlanActivitiesImpl(plans),
+        new RecoveryActivitiesImpl(plans),
+        new DqlitePlanActivitiesImpl(plans),
+        new BackupPlanActivitiesImpl(plans),
+        new ReplicationPlanActivitiesImpl(plans),
+        new StandbyPlanActivitiesImpl(plans),
+        new RestorePlanActivitiesImpl(plans),
+        new VerificationPlanActivitiesImpl(plans),
+        new VolumePlanActivitiesImpl(plans),
+        new RoundActivitiesImpl(time));
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.activity.RefusalFailure;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunStatus;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;

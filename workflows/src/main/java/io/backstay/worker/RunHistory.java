@@ -8,7 +8,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.RunPayloads;
+import io.backstay.workflow.core.RunPayloads;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.WorkflowExecution;

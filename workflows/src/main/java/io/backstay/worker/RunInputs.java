@@ -5,9 +5,9 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.activity.LatestRun;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.RunPayloads;
 import io.backstay.workflow.RunType;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunPayloads;
 import java.io.IOException;
 import java.util.Optional;
 

@@ -134,7 +134,7 @@ final class RunKeeper extends WorkerInterceptorBase {
           unstored.put(
               run,
               new OpenRun.KeptPlan(
-                  plan.getClass().getSimpleName(), Cbor.json().valueToTree(plan).toString()));
+                  plan.getClass().getName(), Cbor.json().valueToTree(plan).toString()));
           recordSoon(run);
         }
         return output;

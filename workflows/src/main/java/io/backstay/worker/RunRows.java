@@ -5,7 +5,7 @@ import io.backstay.activity.LatestRun;
 import io.backstay.model.StuckRun;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.Attributes;
+import io.backstay.workflow.core.Attributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.Payload;

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.backstay.activity.LatestRun;
 import io.backstay.activity.OperationProgress;
 import io.backstay.activity.RefusalFailure;
-import io.backstay.workflow.RunPayloads;
+import io.backstay.workflow.core.RunPayloads;
 import io.temporal.api.enums.v1.EventType;
 import io.temporal.api.failure.v1.Failure;
 import io.temporal.api.history.v1.HistoryEvent;

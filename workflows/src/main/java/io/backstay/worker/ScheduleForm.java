@@ -5,9 +5,9 @@ import com.google.protobuf.util.Durations;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.RoundId;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.RunPayloads;
-import io.backstay.workflow.Summary;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.RunPayloads;
+import io.backstay.workflow.core.Summary;
 import io.temporal.api.common.v1.Memo;
 import io.temporal.api.common.v1.Payload;
 import io.temporal.api.common.v1.Payloads;
@@ -51,7 +51,7 @@ final class ScheduleForm {
 
   static Schedule of(ScheduleRecord record) {
     var input =
-        new ForEachVolume.Input(
+        new ForEachVolumeWorkflow.Input(
             record.volumes(), record.run(), record.with(), record.atOnce().orElse(null));
     return Schedule.newBuilder()
         .setSpec(RunTimes.spec(record.when(), record.since()))

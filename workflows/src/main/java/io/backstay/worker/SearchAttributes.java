@@ -1,6 +1,6 @@
 package io.backstay.worker;
 
-import io.backstay.workflow.Attributes;
+import io.backstay.workflow.core.Attributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.enums.v1.IndexedValueType;

@@ -2,10 +2,10 @@ package io.backstay.worker;
 
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.policy.NewCopyChoice;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.NewCopyFacts;
+import io.backstay.workflow.placement.NewCopyChoice;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

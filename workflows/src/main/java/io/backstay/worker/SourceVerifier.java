@@ -9,9 +9,9 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
@@ -57,7 +57,7 @@ final class SourceVerifier {
       Batch batch = entry.getKey();
       String volumes = String.join(",", entry.getValue().keySet());
       var run =
-          new ForEachVolume.Input(
+          new ForEachVolumeWorkflow.Input(
               volumes, batch.run(), Map.of("archive", batch.archive()), AT_ONCE);
       try {
         starter.run(run);
@@ -101,8 +101,8 @@ final class SourceVerifier {
     if (!source.running().isEmpty()) return Optional.empty();
     Class<?> run =
         copy.trouble(ReportedProblem.Kind.DIFFERS).isPresent()
-            ? HashBackup.class
-            : VerifySource.class;
+            ? HashBackupWorkflow.class
+            : VerifySourceWorkflow.class;
     return UnverifiedSource.unverifiedSince(source, copy)
         .map(
             since -> new Attempt(since, source.log().orElseThrow().session(), run.getSimpleName()));

@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.workflow.Attributes;
+import io.backstay.workflow.core.Attributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.WorkflowExecution;

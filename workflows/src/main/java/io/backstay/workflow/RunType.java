@@ -1,6 +1,80 @@
 package io.backstay.workflow;
 
-import java.lang.reflect.ParameterizedType;
+import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.CommonSnapshotWorkflowImpl;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.FullBackupWorkflowImpl;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflowImpl;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflowImpl;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflowImpl;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflowImpl;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflowImpl;
+import io.backstay.workflow.placement.DrainVolumeWorkflow;
+import io.backstay.workflow.placement.DrainVolumeWorkflowImpl;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.DrainWorkflowImpl;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflowImpl;
+import io.backstay.workflow.placement.NewCopyWorkflow;
+import io.backstay.workflow.placement.NewCopyWorkflowImpl;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.ChangeDiskWorkflowImpl;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflowImpl;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.HealWorkflowImpl;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflowImpl;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflowImpl;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflowImpl;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreDrillWorkflowImpl;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflowImpl;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflowImpl;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflowImpl;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflowImpl;
+import io.backstay.workflow.retention.MergeWorkflow;
+import io.backstay.workflow.retention.MergeWorkflowImpl;
+import io.backstay.workflow.retention.RetainWorkflow;
+import io.backstay.workflow.retention.RetainWorkflowImpl;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflowImpl;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflowImpl;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflowImpl;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
+import io.backstay.workflow.verification.VerifyAllWorkflowImpl;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflowImpl;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflowImpl;
+import io.backstay.workflow.vm.MachineDrillWorkflow;
+import io.backstay.workflow.vm.MachineDrillWorkflowImpl;
+import io.backstay.workflow.vm.RestoreMachineWorkflow;
+import io.backstay.workflow.vm.RestoreMachineWorkflowImpl;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflowImpl;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflowImpl;
+import io.backstay.workflow.volume.ResizeWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflowImpl;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflowImpl;
+import io.backstay.workflow.volume.UndeleteWorkflow;
+import io.backstay.workflow.volume.UndeleteWorkflowImpl;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,51 +84,51 @@ import java.util.Optional;
  * @param input type of its input
  * @param workflow class that a worker runs
  */
-public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> workflow) {
+public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
   /** The single, authoritative list of run types. */
   public static final List<RunType> ALL =
       List.of(
-          new RunType(AddVolume.Input.class, AddVolumeWorkflow.class),
-          new RunType(Apply.Input.class, Apply.Workflow.class),
-          new RunType(ChangeDisk.Input.class, ChangeDisk.Workflow.class),
-          new RunType(ChangePrimary.Input.class, ChangePrimary.Workflow.class),
-          new RunType(ChangeStandby.Input.class, ChangeStandby.Workflow.class),
-          new RunType(CheckObjects.Input.class, CheckObjects.Workflow.class),
-          new RunType(ClearVolume.Input.class, ClearVolumeWorkflow.class),
-          new RunType(CommonSnapshot.Input.class, CommonSnapshot.Workflow.class),
-          new RunType(DeletePoint.Input.class, DeletePoint.Workflow.class),
-          new RunType(Drain.Input.class, Drain.Workflow.class),
-          new RunType(DrainVolume.Input.class, DrainVolume.Workflow.class),
-          new RunType(ForEachVolume.Input.class, ForEachVolumeWorkflow.class),
-          new RunType(FullBackup.Input.class, FullBackup.Workflow.class),
-          new RunType(HashBackup.Input.class, HashBackup.Workflow.class),
-          new RunType(Heal.Input.class, Heal.Workflow.class),
-          new RunType(MachineDrill.Input.class, MachineDrill.Workflow.class),
-          new RunType(Merge.Input.class, Merge.Workflow.class),
-          new RunType(NewCopies.Input.class, NewCopies.Workflow.class),
-          new RunType(NewCopy.Input.class, NewCopy.Workflow.class),
-          new RunType(Recover.Input.class, RecoverWorkflow.class),
-          new RunType(RecoverRaft.Input.class, RecoverRaftWorkflow.class),
-          new RunType(Replicate.Input.class, Replicate.Workflow.class),
-          new RunType(Resize.Input.class, Resize.Workflow.class),
-          new RunType(Restore.Input.class, RestoreWorkflow.class),
-          new RunType(RestoreDrill.Input.class, RestoreDrill.Workflow.class),
-          new RunType(RestoreMachine.Input.class, RestoreMachineWorkflow.class),
-          new RunType(RestoreSource.Input.class, RestoreSourceWorkflow.class),
-          new RunType(Retain.Input.class, Retain.Workflow.class),
-          new RunType(SetRetention.Input.class, SetRetention.Workflow.class),
-          new RunType(SetVolume.Input.class, SetVolume.Workflow.class),
-          new RunType(Snapshot.Input.class, Snapshot.Workflow.class),
-          new RunType(SwitchTarget.Input.class, SwitchTarget.Workflow.class),
-          new RunType(Synchronize.Input.class, Synchronize.Workflow.class),
-          new RunType(Undelete.Input.class, Undelete.Workflow.class),
-          new RunType(VerifyAll.Input.class, VerifyAll.Workflow.class),
-          new RunType(VerifyRestore.Input.class, VerifyRestore.Workflow.class),
-          new RunType(VerifySource.Input.class, VerifySource.Workflow.class));
+          new RunType(AddVolumeWorkflow.Input.class, AddVolumeWorkflowImpl.class),
+          new RunType(ApplyWorkflow.Input.class, ApplyWorkflowImpl.class),
+          new RunType(ChangeDiskWorkflow.Input.class, ChangeDiskWorkflowImpl.class),
+          new RunType(ChangePrimaryWorkflow.Input.class, ChangePrimaryWorkflowImpl.class),
+          new RunType(ChangeStandbyWorkflow.Input.class, ChangeStandbyWorkflowImpl.class),
+          new RunType(CheckObjectsWorkflow.Input.class, CheckObjectsWorkflowImpl.class),
+          new RunType(ClearVolumeWorkflow.Input.class, ClearVolumeWorkflowImpl.class),
+          new RunType(CommonSnapshotWorkflow.Input.class, CommonSnapshotWorkflowImpl.class),
+          new RunType(DeletePointWorkflow.Input.class, DeletePointWorkflowImpl.class),
+          new RunType(DrainWorkflow.Input.class, DrainWorkflowImpl.class),
+          new RunType(DrainVolumeWorkflow.Input.class, DrainVolumeWorkflowImpl.class),
+          new RunType(ForEachVolumeWorkflow.Input.class, ForEachVolumeWorkflowImpl.class),
+          new RunType(FullBackupWorkflow.Input.class, FullBackupWorkflowImpl.class),
+          new RunType(HashBackupWorkflow.Input.class, HashBackupWorkflowImpl.class),
+          new RunType(HealWorkflow.Input.class, HealWorkflowImpl.class),
+          new RunType(MachineDrillWorkflow.Input.class, MachineDrillWorkflowImpl.class),
+          new RunType(MergeWorkflow.Input.class, MergeWorkflowImpl.class),
+          new RunType(NewCopiesWorkflow.Input.class, NewCopiesWorkflowImpl.class),
+          new RunType(NewCopyWorkflow.Input.class, NewCopyWorkflowImpl.class),
+          new RunType(RecoverWorkflow.Input.class, RecoverWorkflowImpl.class),
+          new RunType(RecoverRaftWorkflow.Input.class, RecoverRaftWorkflowImpl.class),
+          new RunType(ReplicateWorkflow.Input.class, ReplicateWorkflowImpl.class),
+          new RunType(ResizeWorkflow.Input.class, ResizeWorkflowImpl.class),
+          new RunType(RestoreWorkflow.Input.class, RestoreWorkflowImpl.class),
+          new RunType(RestoreDrillWorkflow.Input.class, RestoreDrillWorkflowImpl.class),
+          new RunType(RestoreMachineWorkflow.Input.class, RestoreMachineWorkflowImpl.class),
+          new RunType(RestoreSourceWorkflow.Input.class, RestoreSourceWorkflowImpl.class),
+          new RunType(RetainWorkflow.Input.class, RetainWorkflowImpl.class),
+          new RunType(SetRetentionWorkflow.Input.class, SetRetentionWorkflowImpl.class),
+          new RunType(SetVolumeWorkflow.Input.class, SetVolumeWorkflowImpl.class),
+          new RunType(SnapshotWorkflow.Input.class, SnapshotWorkflowImpl.class),
+          new RunType(SwitchTargetWorkflow.Input.class, SwitchTargetWorkflowImpl.class),
+          new RunType(SynchronizeWorkflow.Input.class, SynchronizeWorkflowImpl.class),
+          new RunType(UndeleteWorkflow.Input.class, UndeleteWorkflowImpl.class),
+          new RunType(VerifyAllWorkflow.Input.class, VerifyAllWorkflowImpl.class),
+          new RunType(VerifyRestoreWorkflow.Input.class, VerifyRestoreWorkflowImpl.class),
+          new RunType(VerifySourceWorkflow.Input.class, VerifySourceWorkflowImpl.class));
 
   /** The same as {@link RunInput#workflowType}. */
   public String name() {
-    return input.getEnclosingClass().getSimpleName();
+    return RunInput.workflowType(input);
   }
 
   public static Optional<RunType> named(String workflowType) {
@@ -68,11 +142,6 @@ public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> w
 
   /** The record that a completed run returns. */
   public Class<?> result() {
-    return resultOf(input);
-  }
-
-  static Class<?> resultOf(Class<?> input) {
-    var implemented = (ParameterizedType) input.getGenericInterfaces()[0];
-    return (Class<?>) implemented.getActualTypeArguments()[0];
+    return RunInput.resultType(input);
   }
 }

@@ -1,5 +1,9 @@
 /**
- * The workflows, which define the step order, timers and rollback of every multi-step operation
- * (rule F2). Their names, inputs and results are a public interface and must stay compatible.
+ * The Temporal workflows, with one subpackage per subject. {@code XWorkflow} declares a workflow
+ * with its input and result, {@code XWorkflowImpl} has its steps, and {@code XPlan} is the decision
+ * that it records. {@link io.backstay.workflow.RunType} lists them all.
+ *
+ * <p>Workflow code contains only sequencing, timers and compensation, so that it replays
+ * identically.
  */
 package io.backstay.workflow;

@@ -8,8 +8,6 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.time.Instant;

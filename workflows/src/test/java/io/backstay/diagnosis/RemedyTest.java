@@ -2,7 +2,6 @@ package io.backstay.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.recovery.Way;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -2,19 +2,19 @@ package io.backstay.planning;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Plan;
-import io.backstay.policy.RecoveryPlan;
-import io.backstay.policy.RecoveryPlan.Step;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.workflow.recovery.RecoveryPlan;
+import io.backstay.workflow.recovery.RecoveryPlan.Step;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

@@ -14,6 +14,7 @@ import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import io.backstay.workflow.volume.SetVolumePlan;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

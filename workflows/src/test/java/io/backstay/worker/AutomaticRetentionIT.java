@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.RetentionSchedules;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -21,7 +21,7 @@ class AutomaticRetentionIT {
 
   private static String done() throws Exception {
     ScheduleRecord daily = RetentionSchedules.newAutomatic("a0", List.of(), Instant.EPOCH);
-    var input = new ForEachVolume.Input(daily.volumes(), daily.run(), daily.with());
+    var input = new ForEachVolumeWorkflow.Input(daily.volumes(), daily.run(), daily.with());
     Outcome outcome = GROUP.await(GROUP.runs.start(input));
     assertThat(outcome).isInstanceOf(Outcome.Completed.class);
     return ((Outcome.Completed) outcome).result().path("done").toString();

@@ -6,7 +6,7 @@ import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.activity.TemporalHolders;
 import io.backstay.seam.Time;
-import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import io.temporal.testserver.TestServer;
@@ -21,7 +21,8 @@ import org.junit.jupiter.api.Test;
 
 /** The worker with the Java test server, which a demo may use instead (rule F3). */
 class BackstayWorkerIT {
-  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input INPUT =
+      new FullBackupWorkflow.Input("vol0", null, null);
 
   private final QuickTime time = new QuickTime();
   private final MemoryServers servers = new MemoryServers(time);

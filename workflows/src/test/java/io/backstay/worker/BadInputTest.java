@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.RunType;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -137,7 +137,8 @@ class BadInputTest {
   @Test
   void anUnknownVolumeFailsTheRunAfterTheOthersFinish() throws Exception {
     Outcome outcome =
-        GROUP.await(GROUP.runs.start(new ForEachVolume.Input("vol0,vlo1", "FullBackup", null)));
+        GROUP.await(
+            GROUP.runs.start(new ForEachVolumeWorkflow.Input("vol0,vlo1", "FullBackup", null)));
     assertThat(((Outcome.Failed) outcome).refusal())
         .returns("1 of 2 failed", Refusal::message)
         .returns("vlo1: there is no volume with this name", Refusal::found);
@@ -147,10 +148,10 @@ class BadInputTest {
   @Test
   void aMultiVolumeRunNamesTheRunThatBlocksIt() throws Exception {
     GROUP.servers.holdStill();
-    Started manual = GROUP.runs.start(new FullBackup.Input("vol0", "1MiB/s", null));
+    Started manual = GROUP.runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null));
     GROUP.until(() -> GROUP.status(manual).operation() != null);
     Outcome outcome =
-        GROUP.await(GROUP.runs.start(new ForEachVolume.Input("vol0", "FullBackup", null)));
+        GROUP.await(GROUP.runs.start(new ForEachVolumeWorkflow.Input("vol0", "FullBackup", null)));
     assertThat(((Outcome.Failed) outcome).refusal().found())
         .startsWith("vol0: full-backup/vol0 is running already. Next: wait for it");
     GROUP.servers.resume();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -32,13 +32,14 @@ class ChangePrimaryRunsTest {
     return group.servers.recordAt(server, volume).orElseThrow();
   }
 
-  private ChangePrimary.Result change(String volume, String to) throws Exception {
-    return group.completed(new ChangePrimary.Input(volume, to, null), ChangePrimary.Result.class);
+  private ChangePrimaryWorkflow.Result change(String volume, String to) throws Exception {
+    return group.completed(
+        new ChangePrimaryWorkflow.Input(volume, to, null), ChangePrimaryWorkflow.Result.class);
   }
 
   @Test
   void anotherArchiveBecomesThePrimaryAndTheOldOneStillGetsTheLog() throws Exception {
-    ChangePrimary.Result result = change("log0", "a1");
+    ChangePrimaryWorkflow.Result result = change("log0", "a1");
     assertThat(result.before()).isEqualTo("a0");
     assertThat(record("s0", "log0"))
         .isEqualTo(record("c0", "log0"))
@@ -66,10 +67,11 @@ class ChangePrimaryRunsTest {
   void anUnreachableOldPrimaryOfAPlainVolumeMustBeAccepted() throws Exception {
     group.servers.protect(record("c0", "vol0").withReplica("a1"));
     group.servers.stop("a0");
-    Refusal refusal = group.refused(new ChangePrimary.Input("vol0", "a1", null));
+    Refusal refusal = group.refused(new ChangePrimaryWorkflow.Input("vol0", "a1", null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.WRONG_STATE);
     assertThat(refusal.next()).contains("--accept-gap");
-    group.completed(new ChangePrimary.Input("vol0", "a1", true), ChangePrimary.Result.class);
+    group.completed(
+        new ChangePrimaryWorkflow.Input("vol0", "a1", true), ChangePrimaryWorkflow.Result.class);
     assertThat(record("s0", "vol0").archives()).containsExactly("a1");
     assertThat(record("s0", "vol0").replicas()).isEqualTo(List.of("a0"));
   }
@@ -77,7 +79,7 @@ class ChangePrimaryRunsTest {
   @Test
   void anArchiveThatDoesNotGetTheLogIsRefused() throws Exception {
     group.servers.protect(record("c0", "log0").withReplica("a1"));
-    Refusal refusal = group.refused(new ChangePrimary.Input("log0", "a1", null));
+    Refusal refusal = group.refused(new ChangePrimaryWorkflow.Input("log0", "a1", null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.WRONG_STATE);
     assertThat(refusal.next()).contains("backstay synchronize log0 --archive a1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a0");
@@ -90,13 +92,13 @@ class ChangePrimaryRunsTest {
     group.servers.protectLogged("log2", 4);
     group.servers.protect(record("c0", "log0").withArchive("a1"));
     group.servers.protect(record("c0", "log1").withReplica("a1"));
-    var all = new ForEachVolume.Input("*", "ChangePrimary", Map.of("to", "a1"));
+    var all = new ForEachVolumeWorkflow.Input("*", "ChangePrimary", Map.of("to", "a1"));
     Refusal refusal = group.refused(all);
     assertThat(refusal.message()).isEqualTo("1 of 2 failed");
     assertThat(refusal.found()).contains("log1: a1 cannot become").contains("synchronize log1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a1");
     group.servers.protect(record("c0", "log1").withArchive("a1"));
-    assertThat(group.completed(all, ForEachVolume.Result.class).done())
+    assertThat(group.completed(all, ForEachVolumeWorkflow.Result.class).done())
         .containsExactlyInAnyOrder("log0", "log1");
     assertThat(record("s0", "log1").primary()).isEqualTo("a1");
     assertThat(record("s0", "log2").copies()).isEqualTo(List.of("a0"));
@@ -105,11 +107,11 @@ class ChangePrimaryRunsTest {
   /** A schedule that copied to the replica continues to work. */
   @Test
   void thePrimaryArchiveNeedsNoReplication() throws Exception {
-    var schedule = new ForEachVolume.Input("*", "Replicate", Map.of("to", "a0"));
+    var schedule = new ForEachVolumeWorkflow.Input("*", "Replicate", Map.of("to", "a0"));
     assertThat(group.refused(schedule).found()).contains("a0 has the only copy of log0");
     for (String volume : List.of("log0", "vol0"))
       group.servers.protect(record("c0", volume).withReplica("a1"));
-    assertThat(group.completed(schedule, ForEachVolume.Result.class).nothingToDo())
+    assertThat(group.completed(schedule, ForEachVolumeWorkflow.Result.class).nothingToDo())
         .containsExactlyInAnyOrder("log0", "vol0");
   }
 }

@@ -9,9 +9,9 @@ import io.backstay.model.ProtectionRecordBuilder;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.wire.CommonCommand;
-import io.backstay.workflow.CommonSnapshot;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.Snapshot;
+import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 
 /** Rule S5: the run that takes one snapshot of log0 on s0 and log1 on s1. */
 class CommonSnapshotRunsIT {
-  private static final CommonSnapshot.Input BOTH =
-      new CommonSnapshot.Input("log1,log0", "both", null, null);
+  private static final CommonSnapshotWorkflow.Input BOTH =
+      new CommonSnapshotWorkflow.Input("log1,log0", "both", null, null);
 
   @AutoClose private final TestGroup group = TestGroup.start();
 
@@ -48,7 +48,8 @@ class CommonSnapshotRunsIT {
 
   @Test
   void everyVolumeFinishesAStepBeforeAnyBeginsTheNext() throws Exception {
-    CommonSnapshot.Result result = group.completed(BOTH, CommonSnapshot.Result.class);
+    CommonSnapshotWorkflow.Result result =
+        group.completed(BOTH, CommonSnapshotWorkflow.Result.class);
 
     assertThat(steps("HoldWrites", "ReleaseWrites", "RecordCommon"))
         .containsExactly(
@@ -60,8 +61,8 @@ class CommonSnapshotRunsIT {
             "RecordCommon");
     assertThat(result.snapshots())
         .containsExactly(
-            new Snapshot.Result("log0", 1, result.time(), "both", true, "a0"),
-            new Snapshot.Result("log1", 2, result.time(), "both", true, "a0"));
+            new SnapshotWorkflow.Result("log0", 1, result.time(), "both", true, "a0"),
+            new SnapshotWorkflow.Result("log1", 2, result.time(), "both", true, "a0"));
   }
 
   @Test
@@ -92,12 +93,14 @@ class CommonSnapshotRunsIT {
 
     group.servers.restart("s1");
 
-    assertThat(group.completed(started, CommonSnapshot.Result.class).snapshots()).hasSize(2);
+    assertThat(group.completed(started, CommonSnapshotWorkflow.Result.class).snapshots())
+        .hasSize(2);
   }
 
   @Test
   void aPlainVolumeIsRefused() throws Exception {
-    Refusal refusal = group.refused(new CommonSnapshot.Input("log0,vol0", null, null, null));
+    Refusal refusal =
+        group.refused(new CommonSnapshotWorkflow.Input("log0,vol0", null, null, null));
 
     assertThat(refusal.code()).isEqualTo(RefusalCode.NEEDS_LOG);
     assertThat(steps("PrepareCommon")).isEmpty();
@@ -105,14 +108,15 @@ class CommonSnapshotRunsIT {
 
   @Test
   void aVolumeThatIsListedTwiceIsRefused() {
-    assertThatThrownBy(() -> new CommonSnapshot.Input("log0,log1,log0", null, null, null))
+    assertThatThrownBy(() -> new CommonSnapshotWorkflow.Input("log0,log1,log0", null, null, null))
         .hasMessageContaining("log0 is listed twice");
   }
 
   @Test
   void aScheduleTakesOneSnapshotOfAllItsVolumes() throws Exception {
     group.completed(
-        new ForEachVolume.Input("log*", "CommonSnapshot", null), ForEachVolume.Result.class);
+        new ForEachVolumeWorkflow.Input("log*", "CommonSnapshot", null),
+        ForEachVolumeWorkflow.Result.class);
 
     Point first = group.servers.points("log0").getLast();
     assertThat(first.explicit()).isTrue();

@@ -18,10 +18,10 @@ import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubFacts;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -33,8 +33,9 @@ import org.junit.jupiter.api.Test;
 /** Rule Q2: what the scrub has found is repaired without a command, but not forever. */
 class DamageRepairsTest {
   private static final Instant FOUND = Instant.parse("2026-12-21T12:00:00Z");
-  private static final Heal.Input HEAL = new Heal.Input("vol0", "a0", "a1");
-  private static final HashBackup.Input HASH = new HashBackup.Input("vol0", null, null);
+  private static final HealWorkflow.Input HEAL = new HealWorkflow.Input("vol0", "a0", "a1");
+  private static final HashBackupWorkflow.Input HASH =
+      new HashBackupWorkflow.Input("vol0", null, null);
 
   private final ManualTime time = new ManualTime(FOUND, 1);
   private final List<RunInput<?>> begun = new ArrayList<>();
@@ -150,6 +151,6 @@ class DamageRepairsTest {
   @Test
   void missingDiffsAreLeftToARecovery() throws Exception {
     troubles = List.of(new ReportedProblem(ReportedProblem.Kind.DIFFS_MISSING, "a diff"));
-    assertThat(begunAfter(1)).containsExactly(new Recover.Input("vol0", null));
+    assertThat(begunAfter(1)).containsExactly(new RecoverWorkflow.Input("vol0", null));
   }
 }

@@ -9,8 +9,8 @@ import io.backstay.model.Role;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.Command;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.Drain;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -39,15 +39,16 @@ class DrainRunsIT {
     return record;
   }
 
-  private Drain.Result drain(String server, String to) throws Exception {
-    return group.completed(group.runs.start(new Drain.Input(server, to, null)), Drain.Result.class);
+  private DrainWorkflow.Result drain(String server, String to) throws Exception {
+    return group.completed(
+        group.runs.start(new DrainWorkflow.Input(server, to, null)), DrainWorkflow.Result.class);
   }
 
   /** The old copies remain as they are. */
   @Test
   void allVolumesAreMovedOffAnArchive() throws Exception {
     int before = group.servers.points("log0").size();
-    Drain.Result result = drain("a0", null);
+    DrainWorkflow.Result result = drain("a0", null);
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
     for (String volume : result.moved()) {
@@ -64,7 +65,7 @@ class DrainRunsIT {
     group.servers.refuse(
         (_, command) -> command instanceof Command.Start start && start.volume().equals("log1"),
         Refusal.of(RefusalCode.WRONG_STATE, "it is stopped"));
-    Drain.Result first = drain("a0", null);
+    DrainWorkflow.Result first = drain("a0", null);
     assertThat(first.moved()).containsExactlyInAnyOrder("vol0", "log0");
     assertThat(first.failed()).containsOnlyKeys("log1");
     assertThat(first.failed().get("log1")).contains("it is stopped");
@@ -87,8 +88,10 @@ class DrainRunsIT {
   @Test
   void volumesThatOnlyADeadArchiveHadAreBackedUpAgain() throws Exception {
     group.servers.stop("a0");
-    Drain.Result result =
-        group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
+    DrainWorkflow.Result result =
+        group.completed(
+            group.runs.start(new DrainWorkflow.Input("a0", null, true)),
+            DrainWorkflow.Result.class);
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
     assertThat(record("log0").copies()).isEqualTo(List.of("a1"));
@@ -101,8 +104,10 @@ class DrainRunsIT {
     group.servers.loseSource("log0");
     group.servers.stop("a0");
 
-    Drain.Result result =
-        group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
+    DrainWorkflow.Result result =
+        group.completed(
+            group.runs.start(new DrainWorkflow.Input("a0", null, true)),
+            DrainWorkflow.Result.class);
 
     assertThat(result.failed()).doesNotContainKey("log0");
     assertThat(group.servers.recordAt("c0", "log0").orElseThrow().copies()).containsExactly("a1");
@@ -111,7 +116,7 @@ class DrainRunsIT {
   @Test
   void anotherProxyTakesOver() throws Exception {
     group.servers.add("p1", Role.PROXY);
-    Drain.Result result = drain("p0", null);
+    DrainWorkflow.Result result = drain("p0", null);
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("log0", "log1");
     Shipping shipping = record("log0").shipping().orElseThrow();
@@ -134,7 +139,8 @@ class DrainRunsIT {
   @Test
   void aStandbyBecomesTheTargetWhenAStorageIsDrained() throws Exception {
     group.completed(
-        new ChangeStandby.Input("log0", "s1", null, null, null), ChangeStandby.Result.class);
+        new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
+        ChangeStandbyWorkflow.Result.class);
     assertThat(drain("s0", null).failed().get("log0"))
         .contains("s0 is a standby")
         .contains("volume standby remove log0 --on s0");

@@ -11,8 +11,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.core.RunStatus;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -23,7 +23,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The FullBackup run (rules K2 to K4, rule F5). */
 class FullBackupTest {
-  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input INPUT =
+      new FullBackupWorkflow.Input("vol0", null, null);
 
   private final TestGroup group = TestGroup.start();
 
@@ -34,8 +35,10 @@ class FullBackupTest {
 
   @Test
   void aBackupCreatesAPointAndLeavesNothingBehind() throws Exception {
-    FullBackup.Result result =
-        group.completed(new FullBackup.Input("vol0", "100MiB/s", "a0"), FullBackup.Result.class);
+    FullBackupWorkflow.Result result =
+        group.completed(
+            new FullBackupWorkflow.Input("vol0", "100MiB/s", "a0"),
+            FullBackupWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(2);
     assertThat(result.bytesRead()).isEqualTo(4 << 20);
     assertThat(result.proof()).isEqualTo(Point.Proof.UNCHANGED);
@@ -62,7 +65,7 @@ class FullBackupTest {
                 null,
                 null));
     group.servers.resume();
-    group.completed(started, FullBackup.Result.class);
+    group.completed(started, FullBackupWorkflow.Result.class);
   }
 
   /** Rule K4: the progress, what the run waits for, and since when. */
@@ -82,7 +85,7 @@ class FullBackupTest {
   /** Rule F3: the failure names the existing volumes, and the run reserved nothing. */
   @Test
   void anUnknownVolumeIsRefusedWithTheKnownNames() throws Exception {
-    Refusal refusal = group.refused(new FullBackup.Input("vol7", null, null));
+    Refusal refusal = group.refused(new FullBackupWorkflow.Input("vol7", null, null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
     assertThat(refusal.found()).isEqualTo("volumes vol0");
     assertThat(group.servers.journal()).doesNotContain("c0 Reserve");
@@ -90,7 +93,7 @@ class FullBackupTest {
 
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    Refusal refusal = group.refused(new FullBackup.Input("vol0", null, "a7"));
+    Refusal refusal = group.refused(new FullBackupWorkflow.Input("vol0", null, "a7"));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
     assertThat(refusal.found()).isEqualTo("a0");
     assertThat(group.servers.isSteady()).isTrue();
@@ -123,7 +126,7 @@ class FullBackupTest {
     assertThat(waiting.activity()).isEqualTo("CarryOut");
     assertThat(waiting.cause()).isEqualTo("a0 is full; next: make room");
     group.servers.undisturbed();
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
@@ -137,7 +140,7 @@ class FullBackupTest {
     assertThat(describe().waiting().getFirst().unanswered())
         .hasValueSatisfying(server -> assertThat(server.server()).isEqualTo("s0"));
     group.servers.restart("s0");
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   private RunDescription describe() {
@@ -157,7 +160,7 @@ class FullBackupTest {
     group.servers.park();
     group.until(() -> group.servers.operations("s0").containsValue(State.RUNNING));
     group.servers.resume();
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   /** Rule K2: a run whose reservation was taken over ends as superseded and undoes nothing. */
@@ -194,7 +197,7 @@ class FullBackupTest {
     assertThat(failed.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
     assertThat(failed.holder().map(Reservation::workflowId)).contains("someone-elses-id");
     group.servers.resume();
-    assertThat(group.completed(first, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(first, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   /**
@@ -212,7 +215,7 @@ class FullBackupTest {
             "hash",
             7,
             Instant.EPOCH));
-    assertThat(group.completed(INPUT, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(INPUT, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -235,7 +238,7 @@ class FullBackupTest {
                 .count())
         .isEqualTo(1);
     group.servers.resume();
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
     assertThat(group.history("full-backup/vol0").split("\"signalName\": \"alarm\"", -1))
         .as("raised once and taken back once")
         .hasSize(3);
@@ -250,7 +253,7 @@ class FullBackupTest {
     assertThat(waiting.activity()).isEqualTo("Reserve");
     assertThat(waiting.since()).isBetween(describe().row().started(), Instant.now());
     group.servers.restart("c0");
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
@@ -260,12 +263,12 @@ class FullBackupTest {
     group.until(() -> group.servers.operations("s0").size() == 1);
     assertThat(describe().waiting()).isEmpty();
     group.servers.restart("a0");
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
   void theRunIsFoundByVolumeAndServer() throws Exception {
-    group.completed(INPUT, FullBackup.Result.class);
+    group.completed(INPUT, FullBackupWorkflow.Result.class);
     assertThat(group.history("full-backup/vol0"))
         .contains(
             "EVENT_TYPE_UPSERT_WORKFLOW_SEARCH_ATTRIBUTES", "BackstayVolume", "BackstayServer");

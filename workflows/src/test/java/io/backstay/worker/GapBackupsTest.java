@@ -14,8 +14,8 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -132,7 +132,7 @@ class GapBackupsTest {
     assertThat(begunAfter(3)).as("not again, if it was cancelled").isOne();
     session = 3;
     assertThat(begunAfter(2)).as("another gap").isEqualTo(2);
-    assertThat(begun).containsOnly(new HashBackup.Input("vol0", null, null));
+    assertThat(begun).containsOnly(new HashBackupWorkflow.Input("vol0", null, null));
   }
 
   @Test

@@ -8,9 +8,9 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.twin.Sample;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import io.temporal.testing.TestWorkflowEnvironment;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,8 +121,8 @@ class InterruptionIT {
     /** The target of a restore is no longer empty, so the next restore uses another one. */
     Outcome again() throws UnreachableException, RefusedException {
       RunInput<?> input =
-          scenario.input() instanceof Restore.Input restore
-              ? new Restore.Input(
+          scenario.input() instanceof RestoreWorkflow.Input restore
+              ? new RestoreWorkflow.Input(
                   restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null)
               : scenario.input();
       return group.await(group.begin(input));
@@ -175,7 +175,7 @@ class InterruptionIT {
       if (scenario.equals(Scenario.RESTORE_SOURCE))
         attempt.group.await(
             new Started(
-                new RunKey(new HashBackup.Input("log0", null, null).workflowId(), ""),
+                new RunKey(new HashBackupWorkflow.Input("log0", null, null).workflowId(), ""),
                 Started.How.STARTED,
                 ""));
       return attempt.group.servers.calls();

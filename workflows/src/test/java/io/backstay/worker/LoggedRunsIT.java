@@ -8,11 +8,11 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Merge;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Snapshot;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.MergeWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -44,24 +44,26 @@ class LoggedRunsIT {
     return group.servers.points("log0").stream().map(Point::gid).toList();
   }
 
-  private static Snapshot.Input snapshot(Boolean await, String request) {
-    return new Snapshot.Input("log0", "before-upgrade", await, request);
+  private static SnapshotWorkflow.Input snapshot(Boolean await, String request) {
+    return new SnapshotWorkflow.Input("log0", "before-upgrade", await, request);
   }
 
-  private static Apply.Input apply(Long gid, Instant at, String archive) {
-    return new Apply.Input("log0", gid, at, null, null, archive);
+  private static ApplyWorkflow.Input apply(Long gid, Instant at, String archive) {
+    return new ApplyWorkflow.Input("log0", gid, at, null, null, archive);
   }
 
-  private static Merge.Input merge(long from, long to) {
-    return new Merge.Input("log0", from, to, null);
+  private static MergeWorkflow.Input merge(long from, long to) {
+    return new MergeWorkflow.Input("log0", from, to, null);
   }
 
   @Test
   void aSnapshotRunWaitsUntilAnArchiveHasTheSnapshot() throws Exception {
-    Snapshot.Result result = group.completed(snapshot(null, null), Snapshot.Result.class);
+    SnapshotWorkflow.Result result =
+        group.completed(snapshot(null, null), SnapshotWorkflow.Result.class);
     Point point = group.servers.points("log0").getLast();
     assertThat(result)
-        .isEqualTo(new Snapshot.Result("log0", 4, point.time(), "before-upgrade", true, "a0"));
+        .isEqualTo(
+            new SnapshotWorkflow.Result("log0", 4, point.time(), "before-upgrade", true, "a0"));
     assertThat(point.explicit()).isTrue();
     assertThat(point.label()).contains("before-upgrade");
     assertThat(group.servers.isSteady()).isTrue();
@@ -71,13 +73,14 @@ class LoggedRunsIT {
   @Test
   void aSnapshotNeedsNeitherReservationNorCatalog() throws Exception {
     group.servers.stop("c0");
-    group.completed(snapshot(null, null), Snapshot.Result.class);
+    group.completed(snapshot(null, null), SnapshotWorkflow.Result.class);
     assertThat(group.servers.journal()).noneMatch(call -> call.startsWith("c0 "));
   }
 
   @Test
   void aCallerThatDoesNotWaitIsToldThatNoArchiveHasTheSnapshotYet() throws Exception {
-    Snapshot.Result result = group.completed(snapshot(false, null), Snapshot.Result.class);
+    SnapshotWorkflow.Result result =
+        group.completed(snapshot(false, null), SnapshotWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(4);
     assertThat(result.restorable()).isFalse();
     assertThat(result.archive()).isNull();
@@ -87,10 +90,13 @@ class LoggedRunsIT {
   /** Rule H7: separate runs do the replications, and the backup does not wait for them. */
   @Test
   void aBackupIsFollowedByReplicationsToTheReplicas() throws Exception {
-    group.completed(new Replicate.Input("log0", "a1", null, null, null), Replicate.Result.class);
+    group.completed(
+        new ReplicateWorkflow.Input("log0", "a1", null, null, null),
+        ReplicateWorkflow.Result.class);
     RunKey first = group.runs.find("replicate/log0/a1");
     group.servers.stop("a1");
-    group.completed(new FullBackup.Input("log0", null, null), FullBackup.Result.class);
+    group.completed(
+        new FullBackupWorkflow.Input("log0", null, null), FullBackupWorkflow.Result.class);
     RunKey second = group.runs.find("replicate/log0/a1");
     assertThat(second).isNotEqualTo(first);
     group.servers.restart("a1");
@@ -122,8 +128,8 @@ class LoggedRunsIT {
     assertThat(group.begin(snapshot(null, "r1")).how()).isEqualTo(Started.How.ATTACHED);
     group.until(() -> waitsForTheArchive(second));
     group.servers.restart("a0");
-    assertThat(group.completed(first, Snapshot.Result.class).gid()).isEqualTo(4);
-    assertThat(group.completed(second, Snapshot.Result.class).gid()).isEqualTo(5);
+    assertThat(group.completed(first, SnapshotWorkflow.Result.class).gid()).isEqualTo(4);
+    assertThat(group.completed(second, SnapshotWorkflow.Result.class).gid()).isEqualTo(5);
   }
 
   private boolean waitsForTheArchive(Started started) {
@@ -140,7 +146,7 @@ class LoggedRunsIT {
         .startsWith("AwaitPoint since 2026-11-21T08:00:")
         .contains("a0 at h:9: connection refused");
     group.servers.restart("a0");
-    assertThat(group.completed(started, Snapshot.Result.class).archive()).isEqualTo("a0");
+    assertThat(group.completed(started, SnapshotWorkflow.Result.class).archive()).isEqualTo("a0");
     assertThat(gids()).containsExactly(0L, 1L, 2L, 3L, 4L);
   }
 
@@ -177,13 +183,13 @@ class LoggedRunsIT {
           if (command instanceof Command.ListPoints) group.servers.holdStill();
         },
         (_, _, _) -> {});
-    Started started = group.begin(new FullBackup.Input("log0", null, null));
+    Started started = group.begin(new FullBackupWorkflow.Input("log0", null, null));
     group.until(() -> waitsForTheArchive(started));
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(gids()).doesNotContain(4L);
     group.servers.undisturbed();
     group.servers.resume();
-    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(4);
+    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(4);
     assertThat(gids()).contains(4L);
   }
 
@@ -198,13 +204,13 @@ class LoggedRunsIT {
             group.servers.loseLog("log0", Instant.EPOCH);
         },
         (_, _, _) -> {});
-    return group.begin(new FullBackup.Input("log0", null, null));
+    return group.begin(new FullBackupWorkflow.Input("log0", null, null));
   }
 
   /** Rule X5. */
   @Test
   void aBackupRestartsIfItsLogIsDiscardedBeforeTheArchiveHasIt() throws Exception {
-    group.completed(backUpLosing(2), FullBackup.Result.class);
+    group.completed(backUpLosing(2), FullBackupWorkflow.Result.class);
     assertThat(group.servers.operations("s0")).hasSize(3);
     assertThat(gids()).contains(4L);
     assertThat(group.servers.isSteady()).isTrue();
@@ -249,7 +255,7 @@ class LoggedRunsIT {
   /** Rule L10. */
   @Test
   void aPlainVolumeHasNoLogForASnapshot() throws Exception {
-    assertThat(group.refused(new Snapshot.Input("vol0", null, null, null)).code())
+    assertThat(group.refused(new SnapshotWorkflow.Input("vol0", null, null, null)).code())
         .isEqualTo(RefusalCode.NEEDS_LOG);
     assertThat(group.servers.journal()).noneMatch(call -> call.endsWith(" Start"));
     assertThat(group.servers.isSteady()).isTrue();
@@ -257,8 +263,8 @@ class LoggedRunsIT {
 
   @Test
   void anApplyMakesAPointTheOldest() throws Exception {
-    assertThat(group.completed(apply(2L, null, null), Apply.Result.class))
-        .isEqualTo(new Apply.Result("log0", 2, "a0", 2, 2, 2 << 20, 1.5));
+    assertThat(group.completed(apply(2L, null, null), ApplyWorkflow.Result.class))
+        .isEqualTo(new ApplyWorkflow.Result("log0", 2, "a0", 2, 2, 2 << 20, 1.5));
     assertThat(gids()).containsExactly(2L, 3L);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -269,13 +275,14 @@ class LoggedRunsIT {
     Instant of2 = group.servers.points("log0").get(2).time();
     assertThat(group.refused(apply(null, of2.minusSeconds(5), null)).code())
         .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
-    assertThat(group.completed(apply(null, of2, null), Apply.Result.class).gid()).isEqualTo(2);
+    assertThat(group.completed(apply(null, of2, null), ApplyWorkflow.Result.class).gid())
+        .isEqualTo(2);
   }
 
   @Test
   void aMergeKeepsItsEndsAndTheSnapshotsBetweenThem() throws Exception {
-    assertThat(group.completed(merge(0, 3), Merge.Result.class))
-        .isEqualTo(new Merge.Result("log0", 0, 3, "a0", 2, 1, 2 << 20, 1 << 20, 1, 1.5));
+    assertThat(group.completed(merge(0, 3), MergeWorkflow.Result.class))
+        .isEqualTo(new MergeWorkflow.Result("log0", 0, 3, "a0", 2, 1, 2 << 20, 1 << 20, 1, 1.5));
     assertThat(gids()).containsExactly(0L, 1L, 3L);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -283,7 +290,7 @@ class LoggedRunsIT {
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
-    assertThat(group.refused(new Merge.Input("log0", 0L, 3L, "a7")).code())
+    assertThat(group.refused(new MergeWorkflow.Input("log0", 0L, 3L, "a7")).code())
         .isEqualTo(RefusalCode.UNKNOWN_SERVER);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -299,7 +306,7 @@ class LoggedRunsIT {
     assertThat(refused.holder().map(holder -> holder.workflowId()))
         .isEqualTo(Optional.of("apply/log0"));
     group.servers.resume();
-    group.completed(first, Apply.Result.class);
+    group.completed(first, ApplyWorkflow.Result.class);
   }
 
   /** Rule X10: the archive refuses to delete a held point, and the run ends with this refusal. */

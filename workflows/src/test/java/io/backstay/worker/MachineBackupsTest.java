@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Devices;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -31,7 +31,7 @@ class MachineBackupsTest {
     protect("web-vda", "web");
     protect("web-vdb", "web");
     protect("db-vda", "db");
-    var backup = new ForEachVolume.Input("*-vd*", "HashBackup", null);
+    var backup = new ForEachVolumeWorkflow.Input("*-vd*", "HashBackup", null);
     group.servers.interrupt((_, _, _) -> group.time.jump(Duration.ofMillis(1)), (_, _, _) -> {});
     assertThat(group.refused(backup).found())
         .startsWith("web-vd")

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Refusal;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -16,7 +16,7 @@ class ManyVolumesIT {
     try (TestGroup group = TestGroup.start()) {
       for (int i = 1; i < 300; i++) group.servers.protect("vol" + i, 0);
       // This is the shortest run: a snapshot of a plain volume is refused immediately.
-      var all = new ForEachVolume.Input("*", "Snapshot", null);
+      var all = new ForEachVolumeWorkflow.Input("*", "Snapshot", null);
 
       Refusal refusal = group.refused(all);
 

@@ -7,7 +7,6 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.Work;
-import io.backstay.policy.NewCopyChoice;
 import io.backstay.seam.Gate;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
@@ -15,10 +14,11 @@ import io.backstay.twin.ManualTime;
 import io.backstay.wire.Command;
 import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.NewCopyFacts.Reason;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyChoice;
+import io.backstay.workflow.placement.NewCopyWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.List;
@@ -64,9 +64,9 @@ class NewCopyRunsIT {
     return group.servers.recordAt("c0", volume).orElseThrow();
   }
 
-  private NewCopies.Result repairNow() throws Exception {
+  private NewCopiesWorkflow.Result repairNow() throws Exception {
     return group.completed(
-        group.runs.start(new NewCopies.Input(null, null)), NewCopies.Result.class);
+        group.runs.start(new NewCopiesWorkflow.Input(null, null)), NewCopiesWorkflow.Result.class);
   }
 
   private void optIn(String volumes, Duration delay) throws Exception {
@@ -101,7 +101,8 @@ class NewCopyRunsIT {
     assertThat(record("vol0").copies()).containsExactly("a0", "a1", "a3");
     assertThat(group.servers.isSteady()).isTrue();
 
-    group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
+    group.completed(
+        group.runs.start(new DrainWorkflow.Input("a0", null, true)), DrainWorkflow.Result.class);
     assertThat(record("log0").copies()).containsExactlyInAnyOrder("a1", "a2");
     assertThat(record("log0").substitutes()).isEmpty();
   }
@@ -116,7 +117,7 @@ class NewCopyRunsIT {
           if (record("log0").archives().contains("a2") && once.compareAndSet(false, true))
             group.terminate("new-copy/log0");
         });
-    Started first = group.runs.start(new NewCopy.Input("log0", "a0", "a2", null));
+    Started first = group.runs.start(new NewCopyWorkflow.Input("log0", "a0", "a2", null));
     assertThat(group.await(first)).isInstanceOf(Outcome.Terminated.class);
 
     assertThat(repairNow().copied()).contains("log0");
@@ -128,9 +129,10 @@ class NewCopyRunsIT {
 
   @Test
   void aQueuedCopyIsNotMadeIfTheArchiveHasReturned() throws Exception {
-    var queued = new NewCopy.Input("vol0", "a0", "a2", true);
+    var queued = new NewCopyWorkflow.Input("vol0", "a0", "a2", true);
 
-    assertThat(group.completed(group.runs.start(queued), NewCopy.Result.class).copied()).isFalse();
+    assertThat(group.completed(group.runs.start(queued), NewCopyWorkflow.Result.class).copied())
+        .isFalse();
     assertThat(record("vol0").copies()).containsExactly("a0", "a1");
   }
 
@@ -199,7 +201,7 @@ class NewCopyRunsIT {
   void aBackupThatWaitsForALostHostGivesWay() throws Exception {
     group.servers.stop("a0");
     group.servers.stop("s0");
-    Started backup = group.runs.start(new HashBackup.Input("log0", null, null));
+    Started backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
     group.until(() -> !group.servers.reservations().isEmpty());
 
     assertThat(repairNow().copied()).containsExactlyInAnyOrder("log0", "vol0");
@@ -212,7 +214,7 @@ class NewCopyRunsIT {
   void aBackupThatWaitsForAStorageServerOnAnotherHostIsLeftAlone() throws Exception {
     group.servers.stop("a1");
     group.servers.stop("s0");
-    Started backup = group.runs.start(new HashBackup.Input("log0", null, null));
+    Started backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
     group.until(() -> !group.servers.reservations().isEmpty());
 
     assertThat(repairNow().failed()).containsOnlyKeys("log0");

@@ -10,9 +10,9 @@ import io.backstay.model.Reservation;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import io.temporal.testing.TestWorkflowEnvironment;
 import java.time.Instant;
 import java.util.Optional;
@@ -21,7 +21,8 @@ import org.junit.jupiter.api.Test;
 
 /** Runs outlive Temporal's database, because the catalog lists them (rule C1). */
 class OpenRunsIT {
-  private static final FullBackup.Input BACKUP = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input BACKUP =
+      new FullBackupWorkflow.Input("vol0", null, null);
 
   private final TestWorkflowEnvironment temporal = TestGroup.newTemporal();
   private final TestGroup group = TestGroup.beside(temporal, "first");
@@ -41,7 +42,7 @@ class OpenRunsIT {
     Started started = group.begin(input);
     group.until(
         () -> !group.servers.operations(server).isEmpty() && !group.servers.openRuns().isEmpty());
-    if (input instanceof Restore.Input)
+    if (input instanceof RestoreWorkflow.Input)
       group.until(() -> group.servers.openRuns().getFirst().plan().isPresent());
     worker.die();
     return started;
@@ -76,7 +77,7 @@ class OpenRunsIT {
     assertThat(emptied.awaitRestarted(lost))
         .isInstanceOfSatisfying(
             Outcome.Completed.class,
-            done -> assertThat(done.as(Restore.Result.class).gid()).isEqualTo(chosen));
+            done -> assertThat(done.as(RestoreWorkflow.Result.class).gid()).isEqualTo(chosen));
     assertThat(group.servers.operations("a0")).hasSize(1);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -155,7 +156,7 @@ class OpenRunsIT {
   @Test
   void onlyReservationsOfRunsThatNobodyKnowsAreReleased() throws Exception {
     Started listed = listedWithoutWorker();
-    Started unlisted = emptied.begin(new FullBackup.Input("log0", null, null));
+    Started unlisted = emptied.begin(new FullBackupWorkflow.Input("log0", null, null));
     Reservation ofListed = reservation("vol0", listed.run().workflowId(), listed.run().runId());
     Reservation ofUnlisted =
         reservation("log0", unlisted.run().workflowId(), unlisted.run().runId());

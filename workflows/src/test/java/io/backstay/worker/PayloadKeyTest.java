@@ -3,8 +3,8 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.RunPayloads;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.core.RunPayloads;
 import io.temporal.api.common.v1.Payload;
 import org.junit.jupiter.api.Test;
 
@@ -12,7 +12,9 @@ import org.junit.jupiter.api.Test;
 class PayloadKeyTest {
   private final PayloadKey key = new PayloadKey(PayloadKey.secretOf(new byte[] {1}));
   private final Payload payload =
-      RunPayloads.converter().toPayload(new FullBackup.Input("vol0", null, null)).orElseThrow();
+      RunPayloads.converter()
+          .toPayload(new FullBackupWorkflow.Input("vol0", null, null))
+          .orElseThrow();
 
   @Test
   void anEncryptedPayloadIsDecryptedWithTheSameKey() {

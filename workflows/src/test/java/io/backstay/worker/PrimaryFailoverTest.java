@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ProtectionRecord;
 import io.backstay.twin.ManualTime;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.AfterEach;
@@ -19,12 +19,14 @@ class PrimaryFailoverTest {
   private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
   private final PrimaryFailover failover =
       new PrimaryFailover(group.servers, PrimaryFailover.through(group.runs), clock);
-  private final HashBackup.Input backup = new HashBackup.Input("vol0", null, null);
+  private final HashBackupWorkflow.Input backup = new HashBackupWorkflow.Input("vol0", null, null);
 
   @BeforeEach
   void replicate() throws Exception {
     group.servers.addArchive("a1");
-    group.completed(new Replicate.Input("vol0", "a1", null, null, null), Replicate.Result.class);
+    group.completed(
+        new ReplicateWorkflow.Input("vol0", "a1", null, null, null),
+        ReplicateWorkflow.Result.class);
     failover.check();
     group.servers.stop("a0");
   }
@@ -49,7 +51,8 @@ class PrimaryFailoverTest {
     group.until(() -> !group.servers.reservations().isEmpty());
 
     checkAfter(PrimaryFailover.FAILOVER_AFTER.minusSeconds(1));
-    assertThat(group.runs.last(new ChangePrimary.Input("vol0", "a1", true).workflowId())).isEmpty();
+    assertThat(group.runs.last(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
+        .isEmpty();
     checkAfter(Duration.ofSeconds(1));
 
     assertThat(group.await(waiting)).isInstanceOf(Outcome.Terminated.class);
@@ -64,13 +67,15 @@ class PrimaryFailoverTest {
     group.until(() -> !group.servers.reservations().isEmpty());
     checkAfter(PrimaryFailover.FAILOVER_AFTER);
     group.until(() -> record().primary().equals("a1"));
-    group.completed(backup, HashBackup.Result.class);
+    group.completed(backup, HashBackupWorkflow.Result.class);
     group.servers.restart("a0");
 
     checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
     assertThat(record().primary()).isEqualTo("a1");
 
-    group.completed(new Replicate.Input("vol0", "a0", null, null, null), Replicate.Result.class);
+    group.completed(
+        new ReplicateWorkflow.Input("vol0", "a0", null, null, null),
+        ReplicateWorkflow.Result.class);
     checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
 
     group.until(() -> record().primary().equals("a0"));
@@ -81,6 +86,7 @@ class PrimaryFailoverTest {
   void aVolumeThatNeedsNoBackupKeepsItsPrimary() throws Exception {
     checkAfter(Duration.ofDays(1));
 
-    assertThat(group.runs.last(new ChangePrimary.Input("vol0", "a1", true).workflowId())).isEmpty();
+    assertThat(group.runs.last(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
+        .isEmpty();
   }
 }

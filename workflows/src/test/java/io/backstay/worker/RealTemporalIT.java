@@ -11,11 +11,11 @@ import io.backstay.model.StuckRun;
 import io.backstay.seam.Time;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.VerifyRestore;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.temporal.api.common.v1.WorkflowExecution;
 import io.temporal.api.history.v1.HistoryEvent;
 import io.temporal.api.workflowservice.v1.GetWorkflowExecutionHistoryRequest;
@@ -39,7 +39,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests what needs a real Temporal server: its command line, resets, namespaces and outages. */
 class RealTemporalIT {
-  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input INPUT =
+      new FullBackupWorkflow.Input("vol0", null, null);
   private static final String RUN = "full-backup/vol0";
   private static final byte[] KEY = {1};
 
@@ -79,7 +80,7 @@ class RealTemporalIT {
   @Test
   void theTemporalCommandLineStartsABackupAndReadsWhatItDid() throws Exception {
     Outcome outcome = started("FullBackup", "by-hand", "--input", "{\"volume\":\"vol0\"}");
-    assertThat(((Outcome.Completed) outcome).as(FullBackup.Result.class).volume())
+    assertThat(((Outcome.Completed) outcome).as(FullBackupWorkflow.Result.class).volume())
         .isEqualTo("vol0");
     assertThat(temporal("shared", "workflow", "describe", "-w", "by-hand").text())
         .contains("BackstayVolume", "\"bytesRead\":4194304", "COMPLETED");
@@ -95,7 +96,7 @@ class RealTemporalIT {
   @Test
   void onlyOneRunStartsAfterAGivenRunEvenIfItHasAlreadyFinished() throws Exception {
     String id = "console/vol0/verify";
-    var input = new VerifyRestore.Input("vol0", null);
+    var input = new VerifyRestoreWorkflow.Input("vol0", null);
     Optional<RunKey> first = shared.runs.startAfter(Optional.empty(), id, input, "ann");
     shared.await(first.orElseThrow());
 
@@ -139,27 +140,29 @@ class RealTemporalIT {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(access, "encrypted");
         GroupAtRealTemporal without = new GroupAtRealTemporal(temporal, "encrypted")) {
       RunKey done = group.runs.start(INPUT).run();
-      assertThat(((Outcome.Completed) group.await(done)).as(FullBackup.Result.class).volume())
+      assertThat(
+              ((Outcome.Completed) group.await(done)).as(FullBackupWorkflow.Result.class).volume())
           .isEqualTo("vol0");
       assertThat(stored("encrypted", done)).contains("binary/encrypted").doesNotContain("vol0");
       assertThat(group.runs.describe(RUN).input().path("volume").asText()).isEqualTo("vol0");
       assertThat(group.runs.list(Optional.of("vol0"), Runs.Which.ALL, 5)).hasSize(1);
 
-      RunKey many = group.runs.start(new ForEachVolume.Input("vol0,none", "Snapshot", null)).run();
+      RunKey many =
+          group.runs.start(new ForEachVolumeWorkflow.Input("vol0,none", "Snapshot", null)).run();
       assertThat(((Outcome.Failed) group.await(many)).refusal().found())
           .contains("vol0: a plain volume has no log");
       assertThat(stored("encrypted", many)).doesNotContain("has no log");
 
       group.servers.protectLogged("log0", 4);
       group.servers.loseSource("log0");
-      RunKey asking = group.runs.start(new Recover.Input("log0", "0s")).run();
+      RunKey asking = group.runs.start(new RecoverWorkflow.Input("log0", "0s")).run();
       Recoveries recoveries = new Recoveries(group.runs);
       group.until(() -> question(recoveries).isPresent());
       assertThatThrownBy(() ->
               group
                   .runs
                   .stub(asking)
-                  .update("answer", Void.class, new Recover.Answer("another", true)))
+                  .update("answer", Void.class, new RecoverWorkflow.Answer("another", true)))
           .cause()
           .hasMessageContaining("not the recovery's pending question");
       recoveries.refuse(question(recoveries).orElseThrow());
@@ -172,7 +175,7 @@ class RealTemporalIT {
     }
   }
 
-  private static Optional<Recover.Question> question(Recoveries recoveries) {
+  private static Optional<RecoverWorkflow.Question> question(Recoveries recoveries) {
     try {
       return recoveries.question("log0");
     } catch (UnreachableException | RefusedException e) {
@@ -271,7 +274,8 @@ class RealTemporalIT {
       throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, namespace)) {
       group.servers.holdStill();
-      RunKey run = group.runs.start(new ForEachVolume.Input("vol*", "FullBackup", null)).run();
+      RunKey run =
+          group.runs.start(new ForEachVolumeWorkflow.Input("vol*", "FullBackup", null)).run();
       group.until(() -> group.servers.operations("s0").size() >= operations);
       temporal(namespace, "workflow", "cancel", "-w", run.workflowId());
       assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
@@ -310,7 +314,7 @@ class RealTemporalIT {
       group.servers.protect(group.servers.recordAt("c0", "vol0").orElseThrow().withReplica("a1"));
       group.servers.stop("a1");
       group.servers.holdStill();
-      var all = new NewCopies.Input(null, null);
+      var all = new NewCopiesWorkflow.Input(null, null);
       RunKey first = group.runs.start(all).run();
       group.until(() ->
           group.worker().newCopies().filter(facts -> !facts.inFlight().isEmpty()).isPresent());
@@ -318,7 +322,8 @@ class RealTemporalIT {
       group.servers.stop("a2");
       group.time.jump(AutomaticCopies.STALLED_AFTER);
 
-      assertThat(((Outcome.Completed) group.await(first)).as(NewCopies.Result.class).failed())
+      assertThat(
+              ((Outcome.Completed) group.await(first)).as(NewCopiesWorkflow.Result.class).failed())
           .containsOnlyKeys("vol0");
       group.servers.resume();
       group.await(group.runs.start(all).run());

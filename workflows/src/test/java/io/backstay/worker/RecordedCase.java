@@ -10,8 +10,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -111,7 +111,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     return (group, scenario) -> {
       DqliteDirectories.in(Scenario.RAFT_NODES);
       Started started = beginning.of(group, scenario);
-      Recover.Question question = group.question(scenario.input().volume());
+      RecoverWorkflow.Question question = group.question(scenario.input().volume());
       Recoveries recoveries = new Recoveries(group.runs);
       if (approved) recoveries.approve(question);
       else recoveries.refuse(question);

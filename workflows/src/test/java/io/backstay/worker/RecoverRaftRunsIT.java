@@ -6,8 +6,8 @@ import io.backstay.activity.DqliteDirectories;
 import io.backstay.model.RefusalCode;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ class RecoverRaftRunsIT {
   }
 
   private Started begin() throws Exception {
-    return group.runs.start(new RecoverRaft.Input("lxd", nodes.nodes()));
+    return group.runs.start(new RecoverRaftWorkflow.Input("lxd", nodes.nodes()));
   }
 
   private void approve() throws Exception {
@@ -53,13 +53,13 @@ class RecoverRaftRunsIT {
   @Test
   void theDirectoriesAreExchangedWhenAnOperatorApproves() throws Exception {
     Started run = begin();
-    Recover.Question question = group.question("lxd");
+    RecoverWorkflow.Question question = group.question("lxd");
     assertThat(question.finding()).contains("2 of 3 nodes", "127.0.0.1:19002", "index 1024");
     assertThat(question.loses()).startsWith("nothing: the old directories are kept");
     assertThat(nodes.ends()).isEqualTo(AS_BEFORE);
     assertThat(recoveries.open()).hasSize(1);
     approve();
-    RecoverRaft.Result result = group.completed(run, RecoverRaft.Result.class);
+    RecoverRaftWorkflow.Result result = group.completed(run, RecoverRaftWorkflow.Result.class);
     assertThat(nodes.ends()).isEqualTo(RECOVERED);
     assertThat(group.servers.withdrawn()).as("rule U2").containsExactly("lxd");
     assertThat(result.complete()).isTrue();
@@ -129,7 +129,7 @@ class RecoverRaftRunsIT {
         (_, _, _) -> {});
     Started run = begin();
     approve();
-    group.completed(run, RecoverRaft.Result.class);
+    group.completed(run, RecoverRaftWorkflow.Result.class);
     assertThat(seen).hasSize(2).noneMatch(names -> names.contains("two"));
   }
 
@@ -160,7 +160,7 @@ class RecoverRaftRunsIT {
 
   @Test
   void aMissingDirectoryIsNamed() throws Exception {
-    var wrong = new RecoverRaft.Input("lxd", List.of("n0:/nowhere/global"));
+    var wrong = new RecoverRaftWorkflow.Input("lxd", List.of("n0:/nowhere/global"));
     Outcome outcome = group.end(group.runs.start(wrong));
     assertThat(((Outcome.Failed) outcome).refusal().found()).contains("/nowhere/global");
   }

@@ -10,7 +10,7 @@ import io.backstay.model.RestoreInPlace;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Recover;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.temporal.client.WorkflowStub;
 import io.temporal.client.WorkflowUpdateException;
 import io.temporal.common.WorkflowExecutionHistory;
@@ -37,14 +37,15 @@ class RecoverRunsTest {
     group.close();
   }
 
-  private Recover.Result recover(String volume) throws Exception {
-    return group.completed(group.runs.start(new Recover.Input(volume, "0s")), Recover.Result.class);
+  private RecoverWorkflow.Result recover(String volume) throws Exception {
+    return group.completed(
+        group.runs.start(new RecoverWorkflow.Input(volume, "0s")), RecoverWorkflow.Result.class);
   }
 
   @Test
   void nothingIsDoneIfNothingIsWrong() throws Exception {
     int before = group.servers.points("log0").size();
-    Recover.Result result = recover("log0");
+    RecoverWorkflow.Result result = recover("log0");
     assertThat(result.steps()).isEmpty();
     assertThat(result.gid()).isNull();
     assertThat(group.servers.points("log0")).hasSize(before);
@@ -53,7 +54,7 @@ class RecoverRunsTest {
   @Test
   void aHashBackupRestoresProtectionAfterALogOverflow() throws Exception {
     group.servers.giveUpLog("log0", 7, Instant.now());
-    Recover.Result result = recover("log0");
+    RecoverWorkflow.Result result = recover("log0");
     assertThat(result.steps())
         .singleElement()
         .asString()
@@ -122,7 +123,7 @@ class RecoverRunsTest {
 
   private Started recoverLostSource() throws Exception {
     group.servers.loseSource("log0");
-    Started run = group.runs.start(new Recover.Input("log0", "0s"));
+    Started run = group.runs.start(new RecoverWorkflow.Input("log0", "0s"));
     group.until(this::isAsking);
     return run;
   }
@@ -132,7 +133,7 @@ class RecoverRunsTest {
   }
 
   /** Null if the recovery asks nothing. */
-  private Recover.Question question() {
+  private RecoverWorkflow.Question question() {
     try {
       return recoveries.question("log0").orElse(null);
     } catch (RefusedException | UnreachableException e) {
@@ -152,7 +153,8 @@ class RecoverRunsTest {
     assertRefused(stub, "an answer must be one JSON object", Map.of("question", id));
     assertRefused(stub, "unknown field 'yes'", Map.of("question", id, "yes", true));
     assertRefused(stub, "not valid", "yes");
-    assertRefused(stub, "not the recovery's pending question", new Recover.Answer("another", true));
+    assertRefused(
+        stub, "not the recovery's pending question", new RecoverWorkflow.Answer("another", true));
     assertThat(question().id()).isEqualTo(id);
     recoveries.refuse(question());
     assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
@@ -190,14 +192,14 @@ class RecoverRunsTest {
     Started run = recoverLostSource();
     group.servers.findSource("log0");
     recoveries.approve(question());
-    assertThat(group.completed(run, Recover.Result.class).steps()).isEmpty();
+    assertThat(group.completed(run, RecoverWorkflow.Result.class).steps()).isEmpty();
     assertThat(group.servers.journal()).noneMatch(call -> call.contains("s0 Start"));
   }
 
   @Test
   void aRecoveryWithNoUsableCopySaysWhichServerIsNeeded() throws Exception {
     group.servers.stop("s0");
-    Outcome outcome = group.end(group.runs.start(new Recover.Input("log0", "0s")));
+    Outcome outcome = group.end(group.runs.start(new RecoverWorkflow.Input("log0", "0s")));
     Refusal refusal = ((Outcome.Failed) outcome).refusal();
     assertThat(refusal.found()).contains("s0 does not answer");
     assertThat(refusal.next()).contains("start s0");
@@ -207,7 +209,7 @@ class RecoverRunsTest {
   @Test
   void theHistoryStaysShortHoweverLongARecoveryWaits() throws Exception {
     group.servers.stop("s0");
-    Started run = group.runs.start(new Recover.Input("log0", "1h"));
+    Started run = group.runs.start(new RecoverWorkflow.Input("log0", "1h"));
     assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
     assertThat(WorkflowExecutionHistory.fromJson(group.history("recover/log0")).getEvents())
         .hasSizeLessThan(200);

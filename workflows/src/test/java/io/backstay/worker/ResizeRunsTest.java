@@ -9,8 +9,8 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.wire.Command;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Resize;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -24,8 +24,8 @@ class ResizeRunsTest {
     group.close();
   }
 
-  private Resize.Result resize(long bytes) throws Exception {
-    return group.completed(new Resize.Input("vol0", bytes), Resize.Result.class);
+  private ResizeWorkflow.Result resize(long bytes) throws Exception {
+    return group.completed(new ResizeWorkflow.Input("vol0", bytes), ResizeWorkflow.Result.class);
   }
 
   private List<Long> sizes() {
@@ -36,7 +36,7 @@ class ResizeRunsTest {
   @Test
   void aVolumeGrowsAtItsArchiveAndThenAtItsStorage() throws Exception {
     assertThat(resize(DEVICE_BYTES))
-        .isEqualTo(new Resize.Result("vol0", DEVICE_BYTES, VOLUME_BYTES));
+        .isEqualTo(new ResizeWorkflow.Result("vol0", DEVICE_BYTES, VOLUME_BYTES));
     assertThat(sizes()).containsOnly(DEVICE_BYTES);
     assertThat(group.servers.journal().stream().filter(call -> call.endsWith(" Start")))
         .containsExactly("a0 Start", "s0 Start");
@@ -47,7 +47,7 @@ class ResizeRunsTest {
   @Test
   void resizingToTheCurrentSizeSucceedsAndChangesNothing() throws Exception {
     assertThat(resize(VOLUME_BYTES))
-        .isEqualTo(new Resize.Result("vol0", VOLUME_BYTES, VOLUME_BYTES));
+        .isEqualTo(new ResizeWorkflow.Result("vol0", VOLUME_BYTES, VOLUME_BYTES));
     assertThat(group.servers.journal())
         .noneMatch(call -> call.endsWith(" Start") || call.endsWith(" WriteProtection"));
     assertThat(group.servers.isSteady()).isTrue();
@@ -55,9 +55,9 @@ class ResizeRunsTest {
 
   @Test
   void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
-    assertThat(group.refused(new Resize.Input("vol0", VOLUME_BYTES - 4096)).code())
+    assertThat(group.refused(new ResizeWorkflow.Input("vol0", VOLUME_BYTES - 4096)).code())
         .isEqualTo(RefusalCode.WOULD_SHRINK);
-    Refusal refusal = group.refused(new Resize.Input("vol0", DEVICE_BYTES + 4096));
+    Refusal refusal = group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES + 4096));
     assertThat(refusal.code()).isEqualTo(RefusalCode.TOO_SMALL);
     assertThat(refusal.next()).startsWith("enlarge the device");
     assertThat(sizes()).containsOnly(VOLUME_BYTES);
@@ -70,7 +70,7 @@ class ResizeRunsTest {
     group.servers.refuse(
         (server, command) -> server.equals("s0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.WRONG_STATE, "stopped meanwhile"));
-    assertThat(group.refused(new Resize.Input("vol0", DEVICE_BYTES)).code())
+    assertThat(group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES)).code())
         .isEqualTo(RefusalCode.WRONG_STATE);
     assertThat(sizes()).containsExactly(DEVICE_BYTES, DEVICE_BYTES, VOLUME_BYTES);
     assertThat(group.servers.isSteady()).isTrue();
@@ -87,10 +87,12 @@ class ResizeRunsTest {
     SourceIdentity file = new SourceIdentity("file 7 made at 8", "");
     group.servers.protect(
         group.servers.recordAt("c0", "vol0").orElseThrow().withSource(DEVICE, file));
-    group.completed(new HashBackup.Input("vol0", null, null), HashBackup.Result.class);
+    group.completed(
+        new HashBackupWorkflow.Input("vol0", null, null), HashBackupWorkflow.Result.class);
     assertThat(sizes()).containsOnly(DEVICE_BYTES);
     assertThat(group.servers.points("vol0")).hasSize(3);
-    group.completed(new HashBackup.Input("vol0", null, null), HashBackup.Result.class);
+    group.completed(
+        new HashBackupWorkflow.Input("vol0", null, null), HashBackupWorkflow.Result.class);
     assertThat(group.servers.journal()).filteredOn(call -> call.endsWith("Protection")).hasSize(1);
     assertThat(group.servers.isSteady()).isTrue();
   }

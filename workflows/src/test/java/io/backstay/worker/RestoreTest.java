@@ -9,10 +9,10 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.wire.Command;
-import io.backstay.workflow.DeletePoint;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -27,20 +27,20 @@ class RestoreTest {
     group.close();
   }
 
-  private static Restore.Input to(String target) {
-    return new Restore.Input("vol0", null, null, null, null, target, null, null, null);
+  private static RestoreWorkflow.Input to(String target) {
+    return new RestoreWorkflow.Input("vol0", null, null, null, null, target, null, null, null);
   }
 
-  private static Restore.Input of(Long gid, Instant at, String label) {
-    return new Restore.Input("vol0", gid, at, label, null, "n0:/x", null, null, null);
+  private static RestoreWorkflow.Input of(Long gid, Instant at, String label) {
+    return new RestoreWorkflow.Input("vol0", gid, at, label, null, "n0:/x", null, null, null);
   }
 
   @Test
   void theNewestPointIsRestoredByDefault() throws Exception {
-    Restore.Result result = group.completed(to("n0:/x"), Restore.Result.class);
+    RestoreWorkflow.Result result = group.completed(to("n0:/x"), RestoreWorkflow.Result.class);
     assertThat(result)
         .isEqualTo(
-            new Restore.Result(
+            new RestoreWorkflow.Result(
                 "vol0",
                 1,
                 "n0:/x",
@@ -59,7 +59,7 @@ class RestoreTest {
 
   @Test
   void aPointIsHeldBeforeItIsReadAndReleasedAfterwards() throws Exception {
-    group.completed(of(0L, null, null), Restore.Result.class);
+    group.completed(of(0L, null, null), RestoreWorkflow.Result.class);
     List<String> calls =
         group.servers.journal().stream().filter(call -> !call.endsWith("Watch")).toList();
     assertThat(calls)
@@ -79,7 +79,7 @@ class RestoreTest {
     assertThat(group.servers.operations("a0").values())
         .containsExactly(State.CANCELLED, State.RUNNING);
     group.servers.resume();
-    group.completed(next, Restore.Result.class);
+    group.completed(next, RestoreWorkflow.Result.class);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -87,16 +87,19 @@ class RestoreTest {
   @Test
   void aRestoreAndAVerificationWorkWithoutTheCatalog() throws Exception {
     group.servers.stop("c0");
-    assertThat(group.completed(to("n0:/x"), Restore.Result.class).gid()).isEqualTo(1);
+    assertThat(group.completed(to("n0:/x"), RestoreWorkflow.Result.class).gid()).isEqualTo(1);
     Instant time = group.servers.points("vol0").getFirst().time();
-    assertThat(group.completed(new VerifyRestore.Input("vol0", 0L), VerifyRestore.Result.class))
-        .isEqualTo(new VerifyRestore.Result("vol0", 0, 4 << 20, 1.5, time, null, null));
+    assertThat(
+            group.completed(
+                new VerifyRestoreWorkflow.Input("vol0", 0L), VerifyRestoreWorkflow.Result.class))
+        .isEqualTo(new VerifyRestoreWorkflow.Result("vol0", 0, 4 << 20, 1.5, time, null, null));
   }
 
   @Test
   void aVerificationUsesTheNewestPointByDefault() throws Exception {
-    VerifyRestore.Result result =
-        group.completed(new VerifyRestore.Input("vol0", null), VerifyRestore.Result.class);
+    VerifyRestoreWorkflow.Result result =
+        group.completed(
+            new VerifyRestoreWorkflow.Input("vol0", null), VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
   }
 
@@ -105,16 +108,16 @@ class RestoreTest {
   void aVerificationMayNameATime() throws Exception {
     group.servers.protectLogged("log0", 3);
     Instant quiet = group.servers.points("log0").get(1).time().plusSeconds(20);
-    VerifyRestore.Result result =
+    VerifyRestoreWorkflow.Result result =
         group.completed(
-            new VerifyRestore.Input("log0", null, quiet, null, null, null),
-            VerifyRestore.Result.class);
+            new VerifyRestoreWorkflow.Input("log0", null, quiet, null, null, null),
+            VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isEqualTo(20);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
     Refusal refused =
         group.refused(
-            new VerifyRestore.Input("log0", null, quiet.plusSeconds(30), null, null, null));
+            new VerifyRestoreWorkflow.Input("log0", null, quiet.plusSeconds(30), null, null, null));
     assertThat(refused.code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
     assertThat(refused.found()).contains("before: gid 1 at").contains("after: gid 2 at");
   }
@@ -124,7 +127,7 @@ class RestoreTest {
     group.servers.refuse(
         (_, command) -> command instanceof Command.Start,
         Refusal.of(RefusalCode.VERIFICATION_FAILED, "block 7 differs"));
-    Outcome outcome = group.run(new VerifyRestore.Input("vol0", null));
+    Outcome outcome = group.run(new VerifyRestoreWorkflow.Input("vol0", null));
     assertThat(outcome.exitCode()).isEqualTo(9);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -145,8 +148,8 @@ class RestoreTest {
 
   @Test
   void anAllowedGapIsAccepted() throws Exception {
-    Restore.Input input =
-        new Restore.Input(
+    RestoreWorkflow.Input input =
+        new RestoreWorkflow.Input(
             "vol0",
             null,
             Instant.parse("2026-11-21T09:30:00Z"),
@@ -156,7 +159,7 @@ class RestoreTest {
             null,
             null,
             null);
-    Restore.Result result = group.completed(input, Restore.Result.class);
+    RestoreWorkflow.Result result = group.completed(input, RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isBetween(5000.0, 5400.0);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.WITHIN_MAX_GAP);
@@ -168,16 +171,17 @@ class RestoreTest {
     group.servers.protectLogged("log0", 4);
     Point second = group.servers.points("log0").get(1);
     Instant quiet = second.time().plus(MemoryServers.QUIET);
-    Restore.Result result =
+    RestoreWorkflow.Result result =
         group.completed(
-            new Restore.Input("log0", null, quiet, null, null, "n0:/x", null, null, null),
-            Restore.Result.class);
+            new RestoreWorkflow.Input("log0", null, quiet, null, null, "n0:/x", null, null, null),
+            RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.time()).isEqualTo(second.time());
     assertThat(result.gapSeconds()).isEqualTo(30.0);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
-    Restore.Input later =
-        new Restore.Input("log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null);
+    RestoreWorkflow.Input later =
+        new RestoreWorkflow.Input(
+            "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null);
     assertThat(group.refused(later).found())
         .startsWith("before: gid 1 at")
         .contains("; after: gid 2");
@@ -187,10 +191,12 @@ class RestoreTest {
   @Test
   void theNeighboursAreFoundAmongManyPoints() throws Exception {
     group.servers.protectLogged("log0", 10);
-    group.completed(new DeletePoint.Input("log0", 7L), DeletePoint.Result.class);
+    group.completed(new DeletePointWorkflow.Input("log0", 7L), DeletePointWorkflow.Result.class);
     assertThat(
             group
-                .refused(new Restore.Input("log0", 7L, null, null, null, "n0:/x", null, null, null))
+                .refused(
+                    new RestoreWorkflow.Input(
+                        "log0", 7L, null, null, null, "n0:/x", null, null, null))
                 .found())
         .contains("before: gid 6 at ", "; after: gid 8 at ");
   }
@@ -198,20 +204,22 @@ class RestoreTest {
   /** One of several archives may have damage that another one does not have. */
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    Restore.Input from =
-        new Restore.Input("vol0", null, null, null, null, "n0:/x", null, null, "a9", null);
+    RestoreWorkflow.Input from =
+        new RestoreWorkflow.Input("vol0", null, null, null, null, "n0:/x", null, null, "a9", null);
     assertThat(group.refused(from).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
-    assertThat(group.refused(new VerifyRestore.Input("vol0", null, "a9")).code())
+    assertThat(group.refused(new VerifyRestoreWorkflow.Input("vol0", null, "a9")).code())
         .isEqualTo(RefusalCode.UNKNOWN_SERVER);
-    VerifyRestore.Result result =
-        group.completed(new VerifyRestore.Input("vol0", 0L, "a0"), VerifyRestore.Result.class);
+    VerifyRestoreWorkflow.Result result =
+        group.completed(
+            new VerifyRestoreWorkflow.Input("vol0", 0L, "a0"), VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isZero();
   }
 
   @Test
   void anUnknownVolumeIsRefused() throws Exception {
     Refusal refusal =
-        group.refused(new Restore.Input("vol7", null, null, null, null, "n0:/x", null, null, null));
+        group.refused(
+            new RestoreWorkflow.Input("vol7", null, null, null, null, "n0:/x", null, null, null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
     assertThat(refusal.found()).isEqualTo("volumes vol0");
   }
@@ -231,19 +239,20 @@ class RestoreTest {
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started).plan()).endsWith("from a0 to n1:/x");
     group.servers.resume();
-    assertThat(group.completed(started, Restore.Result.class).path()).isEqualTo("n1:/x");
+    assertThat(group.completed(started, RestoreWorkflow.Result.class).path()).isEqualTo("n1:/x");
   }
 
   @Test
   void aTargetThatIsNotEmptyIsRefusedAndNeedsAGrant() throws Exception {
-    group.completed(to("n0:/x"), Restore.Result.class);
+    group.completed(to("n0:/x"), RestoreWorkflow.Result.class);
     assertThat(group.refused(to("n0:/x")).code()).isEqualTo(RefusalCode.NOT_EMPTY);
     group.servers.approve(false);
     Started run =
-        group.begin(new Restore.Input("vol0", null, null, null, null, "n0:/x", true, null, null));
+        group.begin(
+            new RestoreWorkflow.Input("vol0", null, null, null, null, "n0:/x", true, null, null));
     group.until(() -> group.status(run).step().startsWith("waiting for approval: "));
     group.servers.approve(true);
-    group.completed(run, Restore.Result.class);
+    group.completed(run, RestoreWorkflow.Result.class);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -258,9 +267,10 @@ class RestoreTest {
 
   @Test
   void anArchiveProvesThatItMatchesTheSource() throws Exception {
-    VerifySource.Result result =
+    VerifySourceWorkflow.Result result =
         group.completed(
-            new VerifySource.Input("vol0", null, "100MiB/s"), VerifySource.Result.class);
+            new VerifySourceWorkflow.Input("vol0", null, "100MiB/s"),
+            VerifySourceWorkflow.Result.class);
     assertThat(result.archive()).isEqualTo("a0");
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.proven()).isTrue();

@@ -9,8 +9,8 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -35,8 +35,8 @@ class RoundsIT {
         "{\"volumes\":\"*\",\"run\":\"FullBackup\",\"atOnce\":%d}".formatted(atOnce));
   }
 
-  private ForEachVolume.Result result(Started round) throws UnreachableException {
-    return ((Outcome.Completed) group.await(round)).as(ForEachVolume.Result.class);
+  private ForEachVolumeWorkflow.Result result(Started round) throws UnreachableException {
+    return ((Outcome.Completed) group.await(round)).as(ForEachVolumeWorkflow.Result.class);
   }
 
   private int points(String volume) {
@@ -50,10 +50,10 @@ class RoundsIT {
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.Backup,
         Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
-    var backup = new HashBackup.Input("log0", null, null);
+    var backup = new HashBackupWorkflow.Input("log0", null, null);
 
-    ForEachVolume.Result round =
-        result(group.begin(new ForEachVolume.Input("log0", "HashBackup", Map.of())));
+    ForEachVolumeWorkflow.Result round =
+        result(group.begin(new ForEachVolumeWorkflow.Input("log0", "HashBackup", Map.of())));
 
     assertThat(round.nothingToDo()).containsExactly("log0");
     assertThat(round.done()).isEmpty();
@@ -81,7 +81,7 @@ class RoundsIT {
     Started first = round(0, 1);
     group.until(() -> group.status(first).step().endsWith("over: 1 of 2"));
 
-    ForEachVolume.Result second = result(round(1, 1));
+    ForEachVolumeWorkflow.Result second = result(round(1, 1));
 
     assertThat(second.done()).containsExactly("vol0");
     assertThat(second.skipped()).containsExactly("away");

@@ -8,8 +8,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Restore;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
@@ -19,7 +19,8 @@ import org.junit.jupiter.api.Test;
 
 /** The functions that the command line uses. */
 class RunsIT {
-  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input INPUT =
+      new FullBackupWorkflow.Input("vol0", null, null);
 
   private final TestGroup group = TestGroup.start();
   private final Runs runs = group.runs;
@@ -50,15 +51,15 @@ class RunsIT {
     assertThat(second.run()).isEqualTo(first.run());
   }
 
-  private static Restore.Input restore(String to, String grant) {
-    return new Restore.Input("vol0", null, null, null, null, to, null, null, grant);
+  private static RestoreWorkflow.Input restore(String to, String grant) {
+    return new RestoreWorkflow.Input("vol0", null, null, null, null, to, null, null, grant);
   }
 
   @Test
   void aSecondStartWithADifferentInputIsRefused() throws Exception {
     group.servers.holdStill();
     runs.start(INPUT);
-    assertThatThrownBy(() -> runs.start(new FullBackup.Input("vol0", "1MiB/s", null)))
+    assertThatThrownBy(() -> runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null)))
         .asInstanceOf(type(RefusedException.class))
         .extracting(RefusedException::refusal)
         .satisfies(refusal -> {
@@ -145,7 +146,7 @@ class RunsIT {
     group.servers.protect("vol1", 0);
     RunKey first = group.end(runs.start(INPUT)).run();
     RunKey second = group.end(runs.start(INPUT)).run();
-    group.end(runs.start(new FullBackup.Input("vol1", null, null)));
+    group.end(runs.start(new FullBackupWorkflow.Input("vol1", null, null)));
     assertThat(runs.under("full-backup/vol0", 10))
         .extracting(RunRow::run)
         .containsExactly(second, first);
@@ -158,7 +159,7 @@ class RunsIT {
     group.servers.protect("vol1", 0);
     group.end(runs.start(INPUT));
     group.servers.holdStill();
-    runs.start(new FullBackup.Input("vol1", null, null));
+    runs.start(new FullBackupWorkflow.Input("vol1", null, null));
     assertThat(runs.list(Optional.empty(), Runs.Which.ALL, 10))
         .extracting(row -> row.run().workflowId() + " " + row.state())
         .containsExactlyInAnyOrder("full-backup/vol1 RUNNING", "full-backup/vol0 COMPLETED");

@@ -9,43 +9,43 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.CheckObjects;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.CommonSnapshot;
-import io.backstay.workflow.DeletePoint;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.DrainVolume;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Grants;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.Merge;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Resize;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.Retain;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.SetRetention;
-import io.backstay.workflow.SetVolume;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.SwitchTarget;
-import io.backstay.workflow.Synchronize;
-import io.backstay.workflow.Undelete;
-import io.backstay.workflow.VerifyAll;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.placement.DrainVolumeWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyWorkflow;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.retention.MergeWorkflow;
+import io.backstay.workflow.retention.RetainWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import io.backstay.workflow.volume.UndeleteWorkflow;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -73,14 +73,14 @@ record Scenario(
   static final Scenario FULL_BACKUP =
       new Scenario(
           "full-backup",
-          new FullBackup.Input("vol0", null, null),
+          new FullBackupWorkflow.Input("vol0", null, null),
           servers -> servers.points("vol0").size() >= 3,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario LOGGED_BACKUP =
       new Scenario(
           "logged-backup",
-          new FullBackup.Input("log0", null, null),
+          new FullBackupWorkflow.Input("log0", null, null),
           servers -> servers.points("log0").size() >= 5,
           // The image may exist while its log is still in transit.
           servers -> servers.points("log0").size() == 4);
@@ -88,7 +88,8 @@ record Scenario(
   static final Scenario RESTORE =
       new Scenario(
           "restore",
-          new Restore.Input("vol0", null, null, null, null, "n0:/restored", null, "1MiB/s", null),
+          new RestoreWorkflow.Input(
+              "vol0", null, null, null, null, "n0:/restored", null, "1MiB/s", null),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
@@ -96,49 +97,49 @@ record Scenario(
   static final Scenario RESTORE_SOURCE =
       new Scenario(
           "restore-source",
-          new RestoreSource.Input("log0", 2L, null, null, null, null, null),
+          new RestoreSourceWorkflow.Input("log0", 2L, null, null, null, null, null),
           servers -> servers.points("log0").size() >= 4,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario VERIFY =
       new Scenario(
           "verify-restore",
-          new VerifyRestore.Input("vol0", 0L),
+          new VerifyRestoreWorkflow.Input("vol0", 0L),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario VERIFY_SOURCE =
       new Scenario(
           "verify-source",
-          new VerifySource.Input("log0", null, null),
+          new VerifySourceWorkflow.Input("log0", null, null),
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario RESTORE_DRILL =
       new Scenario(
           "restore-drill",
-          new RestoreDrill.Input("vol0", null),
+          new RestoreDrillWorkflow.Input("vol0", null),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario HEAL =
       new Scenario(
           "heal",
-          new Heal.Input("log0", null, "a1"),
+          new HealWorkflow.Input("log0", null, "a1"),
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario VERIFY_ALL =
       new Scenario(
           "verify-all",
-          new VerifyAll.Input("vol0", null),
+          new VerifyAllWorkflow.Input("vol0", null),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario ADD_VOLUME =
       new Scenario(
           "add-volume",
-          new AddVolume.Input("vol1", VolumeKind.PLAIN, MemoryServers.DEVICE, "s0", null),
+          new AddVolumeWorkflow.Input("vol1", VolumeKind.PLAIN, MemoryServers.DEVICE, "s0", null),
           servers ->
               servers.isProtected("vol1")
                   && servers.isAt("s0", "vol1")
@@ -151,7 +152,7 @@ record Scenario(
   static final Scenario CLEAR_VOLUME =
       new Scenario(
           "clear-volume",
-          new ClearVolume.Input("vol0"),
+          new ClearVolumeWorkflow.Input("vol0"),
           servers ->
               !servers.isProtected("vol0")
                   && !servers.isAt("s0", "vol0")
@@ -163,7 +164,7 @@ record Scenario(
   static final Scenario UNDELETE =
       new Scenario(
           "undelete",
-          new Undelete.Input("gone", null),
+          new UndeleteWorkflow.Input("gone", null),
           servers ->
               servers.isProtected("gone")
                   && servers.isAt("s0", "gone")
@@ -174,14 +175,14 @@ record Scenario(
   static final Scenario DELETE_POINT =
       new Scenario(
           "delete-point",
-          new DeletePoint.Input("vol0", 0L),
+          new DeletePointWorkflow.Input("vol0", 0L),
           servers -> servers.points("vol0").size() == 1,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario RESIZE =
       new Scenario(
           "resize",
-          new Resize.Input("vol0", MemoryServers.DEVICE_BYTES),
+          new ResizeWorkflow.Input("vol0", MemoryServers.DEVICE_BYTES),
           servers ->
               List.of("c0", "a0", "s0").stream()
                   .allMatch(it -> servers.sizeAt(it, "vol0") == MemoryServers.DEVICE_BYTES),
@@ -191,7 +192,7 @@ record Scenario(
   static final Scenario SET_VOLUME =
       new Scenario(
           "set-volume",
-          new SetVolume.Input(
+          new SetVolumeWorkflow.Input(
               "log0", null, null, Compression.parse("zstd:3"), null, null, null, null, null),
           servers -> servers.versionAt("c0", "log0") == 2 && servers.versionAt("s0", "log0") == 2,
           // The catalog may have the record; the next run completes the work.
@@ -200,7 +201,7 @@ record Scenario(
   static final Scenario SNAPSHOT =
       new Scenario(
           "snapshot",
-          new Snapshot.Input("log0", "before-upgrade", null, null),
+          new SnapshotWorkflow.Input("log0", "before-upgrade", null, null),
           servers -> servers.points("log0").size() >= 5,
           // A snapshot that was already taken may be in transit.
           servers -> servers.points("log0").size() == 4);
@@ -208,35 +209,35 @@ record Scenario(
   static final Scenario COMMON_SNAPSHOT =
       new Scenario(
           "common-snapshot",
-          new CommonSnapshot.Input("log0", "before-upgrade", null, null),
+          new CommonSnapshotWorkflow.Input("log0", "before-upgrade", null, null),
           SNAPSHOT.done(),
           SNAPSHOT.undone());
 
   static final Scenario APPLY =
       new Scenario(
           "apply",
-          new Apply.Input("log0", 2L, null, null, null, null),
+          new ApplyWorkflow.Input("log0", 2L, null, null, null, null),
           servers -> servers.points("log0").size() == 2,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario MERGE =
       new Scenario(
           "merge",
-          new Merge.Input("log0", 0L, 3L, null),
+          new MergeWorkflow.Input("log0", 0L, 3L, null),
           servers -> servers.points("log0").size() == 3,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario HASH_BACKUP =
       new Scenario(
           "hash-backup",
-          new HashBackup.Input("log0", null, null),
+          new HashBackupWorkflow.Input("log0", null, null),
           servers -> servers.points("log0").size() >= 5,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario REPLICATE =
       new Scenario(
           "replicate",
-          new Replicate.Input("log0", "a1", null, null, null),
+          new ReplicateWorkflow.Input("log0", "a1", null, null, null),
           servers -> servers.isAt("a1", "log0"),
           // The other archive may know the volume; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
@@ -244,7 +245,7 @@ record Scenario(
   static final Scenario SYNCHRONIZE =
       new Scenario(
           "synchronize",
-          new Synchronize.Input("log0", "a1", null, null),
+          new SynchronizeWorkflow.Input("log0", "a1", null, null),
           servers ->
               servers.recordAt("s0", "log0").orElseThrow().archives().contains("a1")
                   && servers.points("log0").size() >= 5,
@@ -254,7 +255,7 @@ record Scenario(
   static final Scenario CHANGE_PRIMARY =
       new Scenario(
           "change-primary",
-          new ChangePrimary.Input("log0", "a1", null),
+          new ChangePrimaryWorkflow.Input("log0", "a1", null),
           servers -> servers.recordAt("s0", "log0").orElseThrow().primary().equals("a1"),
           // The catalog may have the new record; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
@@ -262,7 +263,7 @@ record Scenario(
   static final Scenario CHANGE_STANDBY =
       new Scenario(
           "change-standby",
-          new ChangeStandby.Input("log0", "s1", null, null, null),
+          new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
           servers ->
               servers.isAt("s1", "log0")
                   && servers.recordAt("s0", "log0").orElseThrow().storages().contains("s1"),
@@ -272,7 +273,7 @@ record Scenario(
   static final Scenario SWITCH_TARGET =
       new Scenario(
           "switch-target",
-          new SwitchTarget.Input("log0", "s1", null),
+          new SwitchTargetWorkflow.Input("log0", "s1", null),
           servers ->
               servers.recordAt("s1", "log0").orElseThrow().storage().equals("s1")
                   && servers.points("log0").size() >= 5,
@@ -282,14 +283,14 @@ record Scenario(
   static final Scenario FOR_EACH_VOLUME =
       new Scenario(
           "for-each-volume",
-          new ForEachVolume.Input("vol*", "VerifyRestore", null),
+          new ForEachVolumeWorkflow.Input("vol*", "VerifyRestore", null),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
   static final Scenario DRAIN =
       new Scenario(
           "drain",
-          new Drain.Input("a0", "a1", null),
+          new DrainWorkflow.Input("a0", "a1", null),
           servers -> hasLeft(servers, "vol0") && hasLeft(servers, "log0"),
           // Completed steps remain, and the next run resumes after them.
           servers -> servers.isAt("a0", "vol0") && servers.isAt("a0", "log0"));
@@ -297,21 +298,21 @@ record Scenario(
   static final Scenario DRAIN_VOLUME =
       new Scenario(
           "drain-volume",
-          new DrainVolume.Input("log0", "a0", "a1", null),
+          new DrainVolumeWorkflow.Input("log0", "a0", "a1", null),
           servers -> hasLeft(servers, "log0"),
           servers -> servers.isAt("a0", "log0"));
 
   static final Scenario NEW_COPIES =
       new Scenario(
           "new-copies",
-          new NewCopies.Input(List.of("log0"), null),
+          new NewCopiesWorkflow.Input(List.of("log0"), null),
           Scenario::hasSubstitute,
           servers -> servers.isAt("a0", "log0"));
 
   static final Scenario NEW_COPY =
       new Scenario(
           "new-copy",
-          new NewCopy.Input("log0", "a0", "a2", null),
+          new NewCopyWorkflow.Input("log0", "a0", "a2", null),
           Scenario::hasSubstitute,
           servers -> servers.isAt("a0", "log0"));
 
@@ -325,7 +326,7 @@ record Scenario(
   static final Scenario RECOVER =
       new Scenario(
           "recover",
-          new Recover.Input("log0", "0s"),
+          new RecoverWorkflow.Input("log0", "0s"),
           servers -> servers.points("log0").size() >= 5,
           servers -> servers.points("log0").size() >= 4);
 
@@ -340,14 +341,14 @@ record Scenario(
   static final Scenario RETAIN =
       new Scenario(
           "retain",
-          new Retain.Input("log0", null),
+          new RetainWorkflow.Input("log0", null),
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario SET_RETENTION =
       new Scenario(
           "set-retention",
-          new SetRetention.Input(
+          new SetRetentionWorkflow.Input(
               "log0",
               null,
               new RetentionPolicy(3, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneOffset.UTC)),
@@ -357,13 +358,16 @@ record Scenario(
   static final Scenario CHANGE_DISK =
       new Scenario(
           "change-disk",
-          new ChangeDisk.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null, null),
+          new ChangeDiskWorkflow.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null, null),
           _ -> true,
           _ -> true);
 
   static final Scenario CHECK_OBJECTS =
       new Scenario(
-          "check-objects", new CheckObjects.Input("a0", "vol0", null), _ -> true, _ -> true);
+          "check-objects",
+          new CheckObjectsWorkflow.Input("a0", "vol0", null),
+          _ -> true,
+          _ -> true);
 
   static final Path RAFT_NODES = Path.of(System.getProperty("java.io.tmpdir"), "backstay-recorded");
 
@@ -371,7 +375,7 @@ record Scenario(
   static final Scenario RECOVER_RAFT =
       new Scenario(
           "recover-raft",
-          new RecoverRaft.Input("lxd", new DqliteDirectories(RAFT_NODES).nodes()),
+          new RecoverRaftWorkflow.Input("lxd", new DqliteDirectories(RAFT_NODES).nodes()),
           _ -> true,
           _ -> true);
 

@@ -9,9 +9,9 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Shipping;
-import io.backstay.policy.VolumeSettings.Change;
 import io.backstay.wire.Command;
-import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import io.backstay.workflow.volume.VolumeSettings.Change;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,16 +31,17 @@ class SetVolumeRunsTest {
     group.close();
   }
 
-  private static SetVolume.Input proxies(String... proxies) {
-    return new SetVolume.Input("log0", List.of(proxies), null, null, null, null, null, null, null);
+  private static SetVolumeWorkflow.Input proxies(String... proxies) {
+    return new SetVolumeWorkflow.Input(
+        "log0", List.of(proxies), null, null, null, null, null, null, null);
   }
 
-  private static SetVolume.Input limits(String log, String diffs) {
-    return new SetVolume.Input("log0", null, null, null, log, diffs, null, null, null);
+  private static SetVolumeWorkflow.Input limits(String log, String diffs) {
+    return new SetVolumeWorkflow.Input("log0", null, null, null, log, diffs, null, null, null);
   }
 
-  private SetVolume.Result set(SetVolume.Input input) throws Exception {
-    return group.completed(input, SetVolume.Result.class);
+  private SetVolumeWorkflow.Result set(SetVolumeWorkflow.Input input) throws Exception {
+    return group.completed(input, SetVolumeWorkflow.Result.class);
   }
 
   private ProtectionRecord atTheStorage() {
@@ -50,9 +51,9 @@ class SetVolumeRunsTest {
   @Test
   void onlyTheNamedSettingsChangeAtCatalogAndStorage() throws Exception {
     ProtectionRecord before = atTheStorage();
-    SetVolume.Result result =
+    SetVolumeWorkflow.Result result =
         set(
-            new SetVolume.Input(
+            new SetVolumeWorkflow.Input(
                 "log0",
                 null,
                 ReleaseOn.ARCHIVE,
@@ -86,7 +87,7 @@ class SetVolumeRunsTest {
 
   @Test
   void anUnchangedSettingSucceedsAndChangesNothing() throws Exception {
-    assertThat(set(proxies("p0"))).isEqualTo(new SetVolume.Result("log0", 1, List.of()));
+    assertThat(set(proxies("p0"))).isEqualTo(new SetVolumeWorkflow.Result("log0", 1, List.of()));
     assertThat(group.servers.journal())
         .noneMatch(call -> call.endsWith(" Start") || call.endsWith(" WriteProtection"));
     assertThat(group.servers.isSteady()).isTrue();
@@ -100,7 +101,7 @@ class SetVolumeRunsTest {
     assertThat(group.refused(proxies("a0")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
     Refusal plain =
         group.refused(
-            new SetVolume.Input(
+            new SetVolumeWorkflow.Input(
                 "vol0", null, ReleaseOn.ARCHIVE, null, null, null, null, null, null));
     assertThat(plain.code()).isEqualTo(RefusalCode.NEEDS_LOG);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(1);
@@ -113,12 +114,12 @@ class SetVolumeRunsTest {
     group.servers.refuse(
         (server, command) -> server.equals("s0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.WRONG_STATE, "another state"));
-    SetVolume.Input faster = limits("1MiB/s", null);
+    SetVolumeWorkflow.Input faster = limits("1MiB/s", null);
     assertThat(group.refused(faster).code()).isEqualTo(RefusalCode.WRONG_STATE);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(2);
     assertThat(group.servers.versionAt("s0", "log0")).isEqualTo(1);
     group.servers.undisturbed();
-    assertThat(set(faster)).isEqualTo(new SetVolume.Result("log0", 2, List.of()));
+    assertThat(set(faster)).isEqualTo(new SetVolumeWorkflow.Result("log0", 2, List.of()));
     assertThat(group.servers.versionAt("s0", "log0")).isEqualTo(2);
   }
 }

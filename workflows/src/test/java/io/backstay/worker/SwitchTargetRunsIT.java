@@ -8,9 +8,9 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.Standby;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.SwitchTarget;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -34,17 +34,19 @@ class SwitchTargetRunsIT {
     return group.servers.recordAt(server, "log0").orElseThrow();
   }
 
-  private ChangeStandby.Result add() throws Exception {
+  private ChangeStandbyWorkflow.Result add() throws Exception {
     return group.completed(
-        new ChangeStandby.Input("log0", "s1", null, null, null), ChangeStandby.Result.class);
+        new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
+        ChangeStandbyWorkflow.Result.class);
   }
 
-  private static ChangeStandby.Input removal(Boolean gone) {
-    return new ChangeStandby.Input("log0", "s1", null, true, gone);
+  private static ChangeStandbyWorkflow.Input removal(Boolean gone) {
+    return new ChangeStandbyWorkflow.Input("log0", "s1", null, true, gone);
   }
 
-  private SwitchTarget.Result change(String to, boolean accept) throws Exception {
-    return group.completed(new SwitchTarget.Input("log0", to, accept), SwitchTarget.Result.class);
+  private SwitchTargetWorkflow.Result change(String to, boolean accept) throws Exception {
+    return group.completed(
+        new SwitchTargetWorkflow.Input("log0", to, accept), SwitchTargetWorkflow.Result.class);
   }
 
   @Test
@@ -53,9 +55,10 @@ class SwitchTargetRunsIT {
     assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
-    Refusal cleared = group.refused(new ClearVolume.Input("log0"));
+    Refusal cleared = group.refused(new ClearVolumeWorkflow.Input("log0"));
     assertThat(cleared.next()).contains("backstay volume standby remove log0 --on s1");
-    assertThat(group.completed(removal(null), ChangeStandby.Result.class).removed()).isTrue();
+    assertThat(group.completed(removal(null), ChangeStandbyWorkflow.Result.class).removed())
+        .isTrue();
     assertThat(record("c0").standbys()).isEmpty();
     assertThat(group.servers.isAt("s1", "log0")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
@@ -67,7 +70,8 @@ class SwitchTargetRunsIT {
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.AddVolume,
         Refusal.of(RefusalCode.IN_USE, "the device is in use"));
-    Refusal refusal = group.refused(new ChangeStandby.Input("log0", "s1", null, null, null));
+    Refusal refusal =
+        group.refused(new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.IN_USE);
     assertThat(record("c0").standbys()).isEmpty();
     assertThat(group.servers.isSteady()).isTrue();
@@ -77,14 +81,14 @@ class SwitchTargetRunsIT {
   void aPermanentlyLostStandbyIsForgotten() throws Exception {
     add();
     group.servers.stop("s1");
-    group.completed(removal(true), ChangeStandby.Result.class);
+    group.completed(removal(true), ChangeStandbyWorkflow.Result.class);
     assertThat(record("c0").standbys()).isEmpty();
   }
 
   @Test
   void theStandbyBecomesTheTarget() throws Exception {
     add();
-    SwitchTarget.Result result = change("s1", false);
+    SwitchTargetWorkflow.Result result = change("s1", false);
     assertThat(result.before()).isEqualTo("s0");
     assertThat(record("c0").storage()).isEqualTo("s1");
     assertThat(record("c0").standbys()).extracting(Standby::storage).containsExactly("s0");
@@ -98,7 +102,7 @@ class SwitchTargetRunsIT {
   void differingDataIsRefusedUntilTheDifferenceIsAccepted() throws Exception {
     add();
     group.servers.makeDifferent("s1");
-    Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
+    Refusal refusal = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(refusal.message()).isEqualTo("s0 and s1 have different data");
     assertThat(refusal.next()).contains("backstay target set log0 s1 --yes");
     assertThat(record("c0").standbys()).noneMatch(Standby::successor);
@@ -109,7 +113,7 @@ class SwitchTargetRunsIT {
   void theOldTargetMayBeDownIfThatIsAccepted() throws Exception {
     add();
     group.servers.stop("s0");
-    Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
+    Refusal refusal = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(refusal.found()).contains("s0 does not answer");
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
@@ -122,7 +126,7 @@ class SwitchTargetRunsIT {
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.Backup,
         Refusal.of(RefusalCode.WRONG_STATE, "no proxy is set"));
-    group.refused(new SwitchTarget.Input("log0", "s1", null));
+    group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(record("c0").storage()).isEqualTo("s0");
     assertThat(record("c0").standbys()).extracting(Standby::successor).isEqualTo(List.of(false));
     assertThat(group.servers.isSteady()).isTrue();

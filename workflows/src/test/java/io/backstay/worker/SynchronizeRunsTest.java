@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,9 +25,9 @@ class SynchronizeRunsTest {
     group.close();
   }
 
-  private Synchronize.Result synchronize(Boolean stop) throws Exception {
+  private SynchronizeWorkflow.Result synchronize(Boolean stop) throws Exception {
     return group.completed(
-        new Synchronize.Input("log0", "a1", stop, null), Synchronize.Result.class);
+        new SynchronizeWorkflow.Input("log0", "a1", stop, null), SynchronizeWorkflow.Result.class);
   }
 
   private ProtectionRecord record(String server) {
@@ -36,7 +36,7 @@ class SynchronizeRunsTest {
 
   @Test
   void theLogGoesToTheOtherArchiveUntilSynchronizationIsStopped() throws Exception {
-    Synchronize.Result begun = synchronize(null);
+    SynchronizeWorkflow.Result begun = synchronize(null);
     assertThat(begun.synchronous()).isTrue();
     assertThat(record("s0").archives()).containsExactly("a0", "a1");
     assertThat(record("s0").replicas()).isEmpty();
@@ -50,10 +50,10 @@ class SynchronizeRunsTest {
 
   @Test
   void thePrimaryArchiveAndPlainVolumesAreRefusedBeforeAnythingIsSent() throws Exception {
-    Refusal primary = group.refused(new Synchronize.Input("log0", "a0", true, null));
+    Refusal primary = group.refused(new SynchronizeWorkflow.Input("log0", "a0", true, null));
     assertThat(primary.code()).isEqualTo(RefusalCode.BAD_INPUT);
     assertThat(primary.next()).contains("a different archive");
-    Refusal plain = group.refused(new Synchronize.Input("vol0", "a1", null, null));
+    Refusal plain = group.refused(new SynchronizeWorkflow.Input("vol0", "a1", null, null));
     assertThat(plain.code()).isEqualTo(RefusalCode.NEEDS_LOG);
     assertThat(record("s0").copies()).isEqualTo(List.of("a0"));
   }

@@ -15,20 +15,20 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Standby;
 import io.backstay.seam.Time;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Attributes;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.DrainVolume;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.RunPayloads;
-import io.backstay.workflow.RunStatus;
-import io.backstay.workflow.SwitchTarget;
-import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.core.Attributes;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunPayloads;
+import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.placement.DrainVolumeWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.api.common.v1.Payload;
 import io.temporal.api.common.v1.Payloads;
@@ -165,28 +165,29 @@ final class TestGroup implements AutoCloseable {
   }
 
   Started begin(RunInput<?> input) throws UnreachableException, RefusedException {
-    if (input instanceof Replicate.Input replicate) servers.addArchive(replicate.to());
-    if (input instanceof Heal.Input heal) servers.addArchive(heal.from());
-    if (input instanceof Synchronize.Input sync) servers.addArchive(sync.archive());
-    if (input instanceof ChangePrimary.Input change) addCopy(change);
-    if (input instanceof SwitchTarget.Input change) addStandby(change);
-    if (input instanceof Drain.Input drain) servers.addArchive(drain.to());
-    if (input instanceof DrainVolume.Input drain) servers.addArchive(drain.to());
-    if (input instanceof NewCopies.Input || input instanceof NewCopy.Input) loseCopy();
-    if (input instanceof Recover.Input recover)
+    if (input instanceof ReplicateWorkflow.Input replicate) servers.addArchive(replicate.to());
+    if (input instanceof HealWorkflow.Input heal) servers.addArchive(heal.from());
+    if (input instanceof SynchronizeWorkflow.Input sync) servers.addArchive(sync.archive());
+    if (input instanceof ChangePrimaryWorkflow.Input change) addCopy(change);
+    if (input instanceof SwitchTargetWorkflow.Input change) addStandby(change);
+    if (input instanceof DrainWorkflow.Input drain) servers.addArchive(drain.to());
+    if (input instanceof DrainVolumeWorkflow.Input drain) servers.addArchive(drain.to());
+    if (input instanceof NewCopiesWorkflow.Input || input instanceof NewCopyWorkflow.Input)
+      loseCopy();
+    if (input instanceof RecoverWorkflow.Input recover)
       servers.giveUpLog(recover.volume(), 7, Instant.now());
     return runs.start(input);
   }
 
   /** The second copy of log0 is on a1, which is down; a2 has no copy. */
   private void loseCopy() {
-    addCopy(new ChangePrimary.Input("log0", "a1", null));
+    addCopy(new ChangePrimaryWorkflow.Input("log0", "a1", null));
     servers.addArchive("a2");
     servers.stop("a1");
   }
 
   /** The storage serves the volume too. */
-  private void addStandby(SwitchTarget.Input change) {
+  private void addStandby(SwitchTargetWorkflow.Input change) {
     servers
         .recordAt("c0", change.volume())
         .filter(record -> record.log().isPresent() && !record.storages().contains(change.to()))
@@ -198,7 +199,7 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Both archives receive the log. */
-  private void addCopy(ChangePrimary.Input change) {
+  private void addCopy(ChangePrimaryWorkflow.Input change) {
     servers.addArchive(change.to());
     servers
         .recordAt("c0", change.volume())
@@ -266,9 +267,9 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Waits until a recovery asks a question. */
-  Recover.Question question(String name) {
+  RecoverWorkflow.Question question(String name) {
     Recoveries recoveries = new Recoveries(runs);
-    List<Recover.Question> asked = new ArrayList<>();
+    List<RecoverWorkflow.Question> asked = new ArrayList<>();
     until(() -> {
       try {
         recoveries.question(name).ifPresent(asked::add);

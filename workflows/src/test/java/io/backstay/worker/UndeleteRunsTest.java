@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.wire.Command;
-import io.backstay.workflow.Undelete;
+import io.backstay.workflow.volume.UndeleteWorkflow;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** An unreachable archive does not prove that a cleared volume is gone (rules U13 and K4). */
 class UndeleteRunsTest {
-  private static final Undelete.Input INPUT = new Undelete.Input("gone", null);
+  private static final UndeleteWorkflow.Input INPUT = new UndeleteWorkflow.Input("gone", null);
 
   @AutoClose private final TestGroup group = TestGroup.start();
 
@@ -34,7 +34,8 @@ class UndeleteRunsTest {
     Started started = group.begin(INPUT);
     group.until(this::isWaiting);
     archiveAnswers.run();
-    assertThat(group.completed(started, Undelete.Result.class).archives()).containsExactly("a0");
+    assertThat(group.completed(started, UndeleteWorkflow.Result.class).archives())
+        .containsExactly("a0");
   }
 
   private boolean isWaiting() {

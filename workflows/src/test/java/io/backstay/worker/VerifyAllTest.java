@@ -3,8 +3,8 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.wire.Command;
-import io.backstay.workflow.RunStatus;
-import io.backstay.workflow.VerifyAll;
+import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +24,7 @@ class VerifyAllTest {
         },
         (_, _, _) -> {});
 
-    Started started = group.begin(new VerifyAll.Input(null, null));
+    Started started = group.begin(new VerifyAllWorkflow.Input(null, null));
     group.until(() -> group.status(started).step().endsWith("(2 of 2)"));
 
     assertThat(group.status(started).share()).isEqualTo(new RunStatus.Share(300, 100, 400));

@@ -7,10 +7,10 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.Command;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.DeletePoint;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import io.temporal.common.WorkflowExecutionHistory;
 import java.time.Duration;
 import java.util.List;
@@ -26,17 +26,17 @@ class VolumeRunsIT {
     group.close();
   }
 
-  private static AddVolume.Input add(String volume, String device) {
-    return new AddVolume.Input(volume, VolumeKind.PLAIN, device, null, null);
+  private static AddVolumeWorkflow.Input add(String volume, String device) {
+    return new AddVolumeWorkflow.Input(volume, VolumeKind.PLAIN, device, null, null);
   }
 
   @Test
   void aVolumeIsAddedAtCatalogStorageAndArchive() throws Exception {
-    AddVolume.Result result =
-        group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolume.Result.class);
+    AddVolumeWorkflow.Result result =
+        group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
     assertThat(result)
         .isEqualTo(
-            new AddVolume.Result(
+            new AddVolumeWorkflow.Result(
                 "vol1",
                 VolumeKind.PLAIN,
                 8 << 20,
@@ -74,7 +74,7 @@ class VolumeRunsIT {
   @Test
   void aHalfRegisteredVolumeIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
-    group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolume.Result.class);
+    group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
     assertThat(group.servers.isAt("a0", "vol1")).isTrue();
   }
 
@@ -92,10 +92,11 @@ class VolumeRunsIT {
 
   @Test
   void aLoggedVolumeIsAddedWithItsLog() throws Exception {
-    AddVolume.Result result =
+    AddVolumeWorkflow.Result result =
         group.completed(
-            new AddVolume.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
-            AddVolume.Result.class);
+            new AddVolumeWorkflow.Input(
+                "vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
+            AddVolumeWorkflow.Result.class);
     assertThat(result.kind()).isEqualTo(VolumeKind.LOGGED);
     assertThat(result.proxies()).containsExactly("p0");
     assertThat(group.servers.isAt("s0", "vol1")).isTrue();
@@ -106,10 +107,10 @@ class VolumeRunsIT {
   @Test
   void aLoggedVolumeIsClearedAtItsProxiesLast() throws Exception {
     group.completed(
-        new AddVolume.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
-        AddVolume.Result.class);
+        new AddVolumeWorkflow.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
+        AddVolumeWorkflow.Result.class);
     int before = group.servers.journal().size();
-    group.completed(new ClearVolume.Input("vol1"), ClearVolume.Result.class);
+    group.completed(new ClearVolumeWorkflow.Input("vol1"), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.journal().subList(before, group.servers.journal().size()))
         .filteredOn(call -> call.endsWith(" Start"))
         .containsExactly("a0 Start", "s0 Start", "p0 Start");
@@ -118,19 +119,20 @@ class VolumeRunsIT {
 
   @Test
   void aRetiredVolumeLeavesOnlyItsStorageServerAndGetsNoMoreBackups() throws Exception {
-    group.completed(new ClearVolume.Input("vol0", null, true), ClearVolume.Result.class);
+    group.completed(
+        new ClearVolumeWorkflow.Input("vol0", null, true), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.isAt("s0", "vol0")).isFalse();
     assertThat(group.servers.isAt("a0", "vol0")).isTrue();
     assertThat(group.servers.isProtected("vol0")).isTrue();
-    var backups = new ForEachVolume.Input("vol0", "FullBackup", null);
-    assertThat(group.completed(backups, ForEachVolume.Result.class).nothingToDo())
+    var backups = new ForEachVolumeWorkflow.Input("vol0", "FullBackup", null);
+    assertThat(group.completed(backups, ForEachVolumeWorkflow.Result.class).nothingToDo())
         .containsExactly("vol0");
   }
 
   @Test
   void aClearDestroysThePointsAndRemovesTheRecord() throws Exception {
-    ClearVolume.Result result =
-        group.completed(new ClearVolume.Input("vol0"), ClearVolume.Result.class);
+    ClearVolumeWorkflow.Result result =
+        group.completed(new ClearVolumeWorkflow.Input("vol0"), ClearVolumeWorkflow.Result.class);
     assertThat(result.pointsDestroyed()).isEqualTo(2);
     assertThat(group.servers.isProtected("vol0")).isFalse();
     assertThat(group.servers.isAt("s0", "vol0")).isFalse();
@@ -143,12 +145,12 @@ class VolumeRunsIT {
   @Test
   void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolume.Input("vol0"));
+    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0"));
     awaitQuestion(run);
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(group.servers.points("vol0")).hasSize(2);
     group.servers.approve(true);
-    group.completed(run, ClearVolume.Result.class);
+    group.completed(run, ClearVolumeWorkflow.Result.class);
     assertThat(WorkflowExecutionHistory.fromJson(group.history("clear-volume/vol0")).getEvents())
         .as("what others could use, too")
         .noneMatch(event -> event.toString().contains(MemoryServers.GRANT_IN_JSON));
@@ -165,7 +167,7 @@ class VolumeRunsIT {
   @Test
   void aRunThatIsCancelledBeforeItsApprovalCanNeverBeApproved() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolume.Input("vol0"));
+    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0"));
     awaitQuestion(run);
     group.cancel("clear-volume/vol0");
     assertThat(group.end(run)).isInstanceOf(Outcome.Cancelled.class);
@@ -176,7 +178,8 @@ class VolumeRunsIT {
   @Test
   void aClearOfAHeldVolumeChangesNothing() throws Exception {
     group.servers.call("a0", new Command.TakeHold("run9/restore", "vol0", 0, Duration.ofHours(1)));
-    assertThat(group.refused(new ClearVolume.Input("vol0")).code()).isEqualTo(RefusalCode.HELD);
+    assertThat(group.refused(new ClearVolumeWorkflow.Input("vol0")).code())
+        .isEqualTo(RefusalCode.HELD);
     assertThat(group.servers.points("vol0")).hasSize(2);
     assertThat(group.servers.isAt("s0", "vol0")).isTrue();
     assertThat(group.servers.reservations()).isEmpty();
@@ -185,19 +188,20 @@ class VolumeRunsIT {
   @Test
   void aClearThatStoppedHalfwayIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
-    group.completed(new ClearVolume.Input("vol1"), ClearVolume.Result.class);
+    group.completed(new ClearVolumeWorkflow.Input("vol1"), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isAt("s0", "vol1")).isFalse();
   }
 
   @Test
   void aPointCanBeDeletedUnlessItIsTheNewest() throws Exception {
-    DeletePoint.Result result =
-        group.completed(new DeletePoint.Input("vol0", 0L), DeletePoint.Result.class);
+    DeletePointWorkflow.Result result =
+        group.completed(
+            new DeletePointWorkflow.Input("vol0", 0L), DeletePointWorkflow.Result.class);
     assertThat(result.gid()).isZero();
-    assertThat(group.refused(new DeletePoint.Input("vol0", 1L)).code())
+    assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 1L)).code())
         .isEqualTo(RefusalCode.NEWEST_POINT);
-    assertThat(group.refused(new DeletePoint.Input("vol0", 9L)).code())
+    assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 9L)).code())
         .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
     assertThat(group.servers.isSteady()).isTrue();
   }

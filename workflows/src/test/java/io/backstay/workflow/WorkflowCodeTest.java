@@ -23,7 +23,7 @@ class WorkflowCodeTest {
   /** Workflows and their parts. */
   private static final Pattern CODE =
       Pattern.compile(
-          "class (\\w+ extends (Simple|Stepwise|Backup)Run|RunSteps|RunNotes|ChildRuns)");
+          "(class|record) (\\w+(WorkflowImpl|Steps)|SingleOperation|RunNotes|ChildRuns?)\\b");
 
   /**
    * The allowed imports of workflow code: values, the activities' interfaces and Temporal's own
@@ -31,7 +31,7 @@ class WorkflowCodeTest {
    */
   private static final Pattern ALLOWED =
       Pattern.compile(
-          "io\\.backstay\\.(model|policy)\\..*"
+          "io\\.backstay\\.(model|policy|workflow)\\..*"
               + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|RefusalFailure|StepNews)"
               + "|io\\.temporal\\.(workflow|failure)\\..*"
               + "|io\\.temporal\\.activity\\.(ActivityOptions|ActivityCancellationType)"
@@ -41,8 +41,8 @@ class WorkflowCodeTest {
 
   private static List<Path> workflowCode() throws IOException {
     List<Path> code = new ArrayList<>();
-    try (Stream<Path> files = Files.list(SOURCES)) {
-      for (Path file : files.toList())
+    try (Stream<Path> files = Files.walk(SOURCES)) {
+      for (Path file : files.filter(Files::isRegularFile).toList())
         if (CODE.matcher(Files.readString(file)).find()) code.add(file);
     }
     assertThat(code).hasSizeGreaterThan(RunType.ALL.size());

@@ -21,9 +21,9 @@ import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Place;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -227,7 +227,8 @@ public final class AddVolumeCommand extends ShellCommand {
       throw new IllegalArgumentException(
           "--log cannot be used with several volumes: each" + " volume needs its own log");
     GroupFile group = shell.group();
-    List<AddVolume.Input> inputs = volumes.stream().map(one -> input(group, wanted, one)).toList();
+    List<AddVolumeWorkflow.Input> inputs =
+        volumes.stream().map(one -> input(group, wanted, one)).toList();
     boolean isSeveral = inputs.size() > 1 || !devices.isEmpty();
     if (attach && (isSeveral || wanted != VolumeKind.LOGGED))
       throw new IllegalArgumentException("--attach takes a single logged volume");
@@ -241,20 +242,22 @@ public final class AddVolumeCommand extends ShellCommand {
 
   /** The result of {@code volume add --attach}. */
   record AddedAndAttached(
-      AddVolume.Result added, AttachCommand.Attached attached, FullBackup.Result backup) {}
+      AddVolumeWorkflow.Result added,
+      AttachCommand.Attached attached,
+      FullBackupWorkflow.Result backup) {}
 
-  private int addAndAttach(GroupFile group, AddVolume.Input input)
+  private int addAndAttach(GroupFile group, AddVolumeWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     String volume = input.volume();
     shell.attachments().of(volume, expectedStorage(group, input)).requireAttachable();
     RunPrinter printer = new RunPrinter(shell);
     RunClient runs = shell.client().runs();
-    AddVolume.Result added = printer.follow(runs.start(input)).result();
+    AddVolumeWorkflow.Result added = printer.follow(runs.start(input)).result();
     tell(ResultTexts.text(added));
     AttachCommand.Attached attached = AttachCommand.attach(shell, Attachment.withoutMount(volume));
     tell(AttachCommand.text(attached));
-    FullBackup.Result backup =
-        printer.follow(runs.start(new FullBackup.Input(volume, null, null))).result();
+    FullBackupWorkflow.Result backup =
+        printer.follow(runs.start(new FullBackupWorkflow.Input(volume, null, null))).result();
     print(new AddedAndAttached(added, attached, backup), _ -> ResultTexts.of(backup).orElseThrow());
     return 0;
   }
@@ -268,7 +271,7 @@ public final class AddVolumeCommand extends ShellCommand {
    *
    * @throws RefusedException if that host is not this one
    */
-  private static String expectedStorage(GroupFile group, AddVolume.Input input)
+  private static String expectedStorage(GroupFile group, AddVolumeWorkflow.Input input)
       throws RefusedException {
     if (input.storage() != null) return input.storage();
     boolean isLocal =
@@ -281,14 +284,14 @@ public final class AddVolumeCommand extends ShellCommand {
     throw LocalAttachments.wrongHost("the volume would be on another host");
   }
 
-  private AddVolume.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {
+  private AddVolumeWorkflow.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {
     Optional<String> path =
         volume.device().map(device -> storage == null ? group.place(device) : device);
     String server = storage;
     if (server == null && path.isEmpty() && group.hosts().isPresent())
       server =
           group.servers(Role.STORAGE).stream().findFirst().map(ServerRecord::name).orElse(null);
-    return new AddVolume.Input(
+    return new AddVolumeWorkflow.Input(
         volume.name(),
         wanted,
         path.orElse(null),
@@ -311,7 +314,7 @@ public final class AddVolumeCommand extends ShellCommand {
   }
 
   /** Prints each volume as soon as it is added, and returns the exit code (rule G9). */
-  private int addAll(List<AddVolume.Input> inputs)
+  private int addAll(List<AddVolumeWorkflow.Input> inputs)
       throws RefusedException, IOException, InterruptedException {
     boolean isText = !shell.output().format().forMachines();
     VolumeClient.Added result =

@@ -7,7 +7,7 @@ import io.backstay.client.status.Health;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,7 +9,7 @@ import io.backstay.client.GroupClient;
 import io.backstay.client.connection.DryRunObstacles;
 import io.backstay.client.volume.ClearEffect;
 import io.backstay.model.Names;
-import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -48,7 +48,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new ClearVolume.Input(volume, deleteData, null);
+    var input = new ClearVolumeWorkflow.Input(volume, deleteData, null);
     GroupClient client = shell.client();
     ClearEffect effect = client.volumes().previewClear(input);
     if (dryRun) {
@@ -89,7 +89,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
     return String.join("\n", lines);
   }
 
-  private static String unwritten(ClearEffect effect, ClearVolume.Result result) {
+  private static String unwritten(ClearEffect effect, ClearVolumeWorkflow.Result result) {
     return effect.data() == ClearEffect.Fate.RENAMED && result.data() == null
         ? "; the volume was never written to, so no data remains"
         : "";

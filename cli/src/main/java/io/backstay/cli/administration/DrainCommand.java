@@ -3,7 +3,7 @@ package io.backstay.cli.administration;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.worker.DrainPreview;
-import io.backstay.workflow.Drain;
+import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -50,7 +50,7 @@ public final class DrainCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new Drain.Input(server, to, acceptGap);
+    var input = new DrainWorkflow.Input(server, to, acceptGap);
     if (!dryRun) return run(input, RunPrinter.Stay.of(detach));
     List<DrainPreview> previews = shell.client().servers().previewDrain(input);
     shell.output().list(previews, () -> text(previews));

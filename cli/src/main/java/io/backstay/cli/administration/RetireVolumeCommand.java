@@ -8,8 +8,8 @@ import io.backstay.client.connection.DryRunObstacles;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.policy.ClearVolumePlan;
-import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.volume.ClearVolumePlan;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -28,7 +28,7 @@ final class RetireVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new ClearVolume.Input(volume, null, true);
+    var input = new ClearVolumeWorkflow.Input(volume, null, true);
     GroupClient client = shell.client();
     ClearVolumePlan.requireRetirable(client.volumes().record(volume));
     DryRunObstacles.requireNone(client.volumes().previewClear(input).obstacles());
@@ -48,7 +48,7 @@ final class RetireVolumeCommand extends VolumeCommand {
                 "not confirmed: this would end the backups of " + volume));
   }
 
-  private static String text(ClearVolume.Result result) {
+  private static String text(ClearVolumeWorkflow.Result result) {
     return "%s: retired; its restore points are kept%s"
         .formatted(
             result.volume(),

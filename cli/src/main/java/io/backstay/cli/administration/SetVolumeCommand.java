@@ -5,7 +5,7 @@ import io.backstay.cli.command.VolumeCommand;
 import io.backstay.model.Compression;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.ReleaseOn;
-import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.List;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
@@ -101,8 +101,8 @@ public final class SetVolumeCommand extends VolumeCommand {
       throw new IllegalArgumentException(
           "nothing to change: specify at least one of "
               + own.stream().map(OptionSpec::longestName).collect(Collectors.joining(", ")));
-    SetVolume.Input input =
-        new SetVolume.Input(
+    SetVolumeWorkflow.Input input =
+        new SetVolumeWorkflow.Input(
             volume,
             proxies,
             releaseOn,

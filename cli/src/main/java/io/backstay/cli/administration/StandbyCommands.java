@@ -3,7 +3,7 @@ package io.backstay.cli.administration;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -33,7 +33,7 @@ public final class StandbyCommands {
         description = "The second storage server.")
     String storage;
 
-    abstract ChangeStandby.Input input();
+    abstract ChangeStandbyWorkflow.Input input();
 
     @Override
     public Integer call() throws Exception {
@@ -61,8 +61,8 @@ public final class StandbyCommands {
     private String device;
 
     @Override
-    ChangeStandby.Input input() {
-      return new ChangeStandby.Input(volume, storage, device, null, null);
+    ChangeStandbyWorkflow.Input input() {
+      return new ChangeStandbyWorkflow.Input(volume, storage, device, null, null);
     }
   }
 
@@ -82,8 +82,8 @@ public final class StandbyCommands {
     private boolean gone;
 
     @Override
-    ChangeStandby.Input input() {
-      return new ChangeStandby.Input(volume, storage, null, true, gone ? true : null);
+    ChangeStandbyWorkflow.Input input() {
+      return new ChangeStandbyWorkflow.Input(volume, storage, null, true, gone ? true : null);
     }
   }
 }

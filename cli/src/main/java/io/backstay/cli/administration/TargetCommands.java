@@ -2,7 +2,7 @@ package io.backstay.cli.administration;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.workflow.SwitchTarget;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -49,7 +49,7 @@ public final class TargetCommands {
 
     @Override
     public Integer call() throws Exception {
-      var input = new SwitchTarget.Input(volume, storage, yes);
+      var input = new SwitchTargetWorkflow.Input(volume, storage, yes);
       return run(input);
     }
   }

@@ -12,8 +12,8 @@ import io.backstay.client.volume.Serving;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.model.RefusedException;
 import io.backstay.nbd.NbdClient;
-import io.backstay.policy.VolumeSettings;
 import io.backstay.wire.AttachmentStatus;
+import io.backstay.workflow.volume.VolumeSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -159,7 +159,7 @@ public final class VolumeCommands {
 
     @Override
     public Integer call() throws Exception {
-      var input = new io.backstay.workflow.Resize.Input(volume, sizeBytes);
+      var input = new io.backstay.workflow.volume.ResizeWorkflow.Input(volume, sizeBytes);
       int exit = run(input);
       if (exit == 0) explain();
       return exit;

@@ -13,7 +13,7 @@ import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.BucketFacts;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

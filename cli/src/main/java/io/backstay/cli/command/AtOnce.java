@@ -1,7 +1,7 @@
 package io.backstay.cli.command;
 
 import io.backstay.policy.Turns;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -20,10 +20,10 @@ public final class AtOnce {
 
   /** Empty if the option was not given. */
   public Optional<Integer> number() {
-    if (number != null && (number < 1 || number > ForEachVolume.Input.AT_ONCE_MAX))
+    if (number != null && (number < 1 || number > ForEachVolumeWorkflow.Input.AT_ONCE_MAX))
       throw new IllegalArgumentException(
           "--at-once must be between 1 and %d; got %d"
-              .formatted(ForEachVolume.Input.AT_ONCE_MAX, number));
+              .formatted(ForEachVolumeWorkflow.Input.AT_ONCE_MAX, number));
     return Optional.ofNullable(number);
   }
 }

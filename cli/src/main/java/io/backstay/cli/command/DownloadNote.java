@@ -2,7 +2,7 @@ package io.backstay.cli.command;
 
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 
 /**

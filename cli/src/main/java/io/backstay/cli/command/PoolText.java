@@ -8,8 +8,8 @@ import io.backstay.model.ObjectReport;
 import io.backstay.model.PoolNames;
 import io.backstay.model.PoolWork;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.CheckObjects;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -17,7 +17,7 @@ import java.util.List;
 public final class PoolText {
   private PoolText() {}
 
-  static String of(ChangeDisk.Result r) {
+  static String of(ChangeDiskWorkflow.Result r) {
     WorkResult.DiskChanged pool = r.pool();
     List<String> lines = new ArrayList<>();
     String outcome =
@@ -66,7 +66,7 @@ public final class PoolText {
     return ServerPool.count(count, "file");
   }
 
-  static String of(CheckObjects.Result r) {
+  static String of(CheckObjectsWorkflow.Result r) {
     WorkResult.ObjectsChecked found = r.found();
     List<String> lines = new ArrayList<>();
     for (ObjectReport report : found.reports()) lines.add(of(report) + "\n");

@@ -11,42 +11,42 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.DurationText;
 import io.backstay.policy.PointSource;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.CheckObjects;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.CommonSnapshot;
-import io.backstay.workflow.DeletePoint;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Heal;
-import io.backstay.workflow.MachineDrill;
-import io.backstay.workflow.Merge;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.NewCopy;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Resize;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.RestoreMachine;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.Retain;
-import io.backstay.workflow.SetRetention;
-import io.backstay.workflow.SetVolume;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.SwitchTarget;
-import io.backstay.workflow.Synchronize;
-import io.backstay.workflow.Undelete;
-import io.backstay.workflow.VerifyAll;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.placement.NewCopyWorkflow;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.retention.MergeWorkflow;
+import io.backstay.workflow.retention.RetainWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.vm.MachineDrillWorkflow;
+import io.backstay.workflow.vm.RestoreMachineWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import io.backstay.workflow.volume.UndeleteWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -62,8 +62,8 @@ public final class ResultTexts {
   public static Optional<String> of(Object result) {
     return Optional.ofNullable(
         switch (result) {
-          case AddVolume.Result r -> text(r);
-          case Apply.Result r ->
+          case AddVolumeWorkflow.Result r -> text(r);
+          case ApplyWorkflow.Result r ->
               "%s: gid %d is now the oldest point on %s; %d diffs applied, %d points destroyed, %s freed, %s"
                   .formatted(
                       r.volume(),
@@ -73,30 +73,30 @@ public final class ResultTexts {
                       r.pointsDestroyed(),
                       bytes(r.bytesFreed()),
                       seconds(r.seconds()));
-          case ChangeDisk.Result r -> PoolText.of(r);
-          case CheckObjects.Result r -> PoolText.of(r);
-          case ChangePrimary.Result r -> text(r);
-          case ChangeStandby.Result r when r.removed() ->
+          case ChangeDiskWorkflow.Result r -> PoolText.of(r);
+          case CheckObjectsWorkflow.Result r -> PoolText.of(r);
+          case ChangePrimaryWorkflow.Result r -> text(r);
+          case ChangeStandbyWorkflow.Result r when r.removed() ->
               "%s: %s is no longer a standby%s"
                   .formatted(r.volume(), r.storage(), optional("; its data is in %s", r.device()));
-          case ChangeStandby.Result r ->
+          case ChangeStandbyWorkflow.Result r ->
               "%s: %s is now a standby, with its data in %s; the target is %s"
                   .formatted(r.volume(), r.storage(), r.device(), r.target());
-          case ClearVolume.Result r -> text(r, "");
-          case DeletePoint.Result r when r.recoverableUntil() == null ->
+          case ClearVolumeWorkflow.Result r -> text(r, "");
+          case DeletePointWorkflow.Result r when r.recoverableUntil() == null ->
               "%s: point %d destroyed, %s freed"
                   .formatted(r.volume(), r.gid(), bytes(r.bytesFreed()));
-          case DeletePoint.Result r ->
+          case DeletePointWorkflow.Result r ->
               "%s: point %d deleted, recoverable until %s; to recover it: backstay undelete %1$s --gid %2$d"
                   .formatted(r.volume(), r.gid(), time(r.recoverableUntil()));
-          case Drain.Result r -> text(r);
-          case ForEachVolume.Result r -> text(r);
-          case NewCopies.Result r -> text(r);
-          case NewCopy.Result r when r.copied() ->
+          case DrainWorkflow.Result r -> text(r);
+          case ForEachVolumeWorkflow.Result r -> text(r);
+          case NewCopiesWorkflow.Result r -> text(r);
+          case NewCopyWorkflow.Result r when r.copied() ->
               "%s: %s has a new copy".formatted(r.volume(), r.to());
-          case NewCopy.Result r ->
+          case NewCopyWorkflow.Result r ->
               "%s: no new copy was made%s".formatted(r.volume(), optional(": %s", r.waiting()));
-          case FullBackup.Result r ->
+          case FullBackupWorkflow.Result r ->
               "%s: gid %d is restorable; it contains the volume as of %s (%s read, %s sent, %s%s)"
                   .formatted(
                       r.volume(),
@@ -106,9 +106,9 @@ public final class ResultTexts {
                       bytes(r.bytesSent()),
                       r.bytesResent() == 0 ? "" : bytes(r.bytesResent()) + " of it resent, ",
                       seconds(r.seconds()));
-          case HashBackup.Result r when r.noGap() ->
+          case HashBackupWorkflow.Result r when r.noGap() ->
               "%s: no backup was needed, because its log has no gap".formatted(r.volume());
-          case HashBackup.Result r ->
+          case HashBackupWorkflow.Result r ->
               "%s: gid %d is restorable; it contains the volume as of %s (%s compared, %s sent, %s)"
                   .formatted(
                       r.volume(),
@@ -117,10 +117,10 @@ public final class ResultTexts {
                       bytes(r.bytesCompared()),
                       bytes(r.bytesSent()),
                       seconds(r.seconds()));
-          case Heal.Result r when r.healed() == 0 ->
+          case HealWorkflow.Result r when r.healed() == 0 ->
               "%s: no damage found on %s, %s"
                   .formatted(r.volume(), r.archive(), seconds(r.seconds()));
-          case Heal.Result r ->
+          case HealWorkflow.Result r ->
               "%s: %d damaged blocks replaced with data from %s (%s) on %s, %s"
                   .formatted(
                       r.volume(),
@@ -129,7 +129,7 @@ public final class ResultTexts {
                       bytes(r.bytesSent()),
                       r.archive(),
                       seconds(r.seconds()));
-          case Merge.Result r ->
+          case MergeWorkflow.Result r ->
               "%s: merged %d diffs (gid %d to %d) on %s into %d (%s, previously %s); %d points destroyed, %s"
                   .formatted(
                       r.volume(),
@@ -142,10 +142,10 @@ public final class ResultTexts {
                       bytes(r.bytesBefore()),
                       r.pointsDestroyed(),
                       seconds(r.seconds()));
-          case Recover.Result r -> text(r);
-          case RecoverRaft.Result r -> text(r);
-          case Replicate.Result r -> text(r);
-          case Resize.Result r ->
+          case RecoverWorkflow.Result r -> text(r);
+          case RecoverRaftWorkflow.Result r -> text(r);
+          case ReplicateWorkflow.Result r -> text(r);
+          case ResizeWorkflow.Result r ->
               "%s: %s, %s"
                   .formatted(
                       r.volume(),
@@ -153,8 +153,8 @@ public final class ResultTexts {
                       r.sizeBytes() == r.formerBytes()
                           ? "as before"
                           : "was " + bytes(r.formerBytes()));
-          case Restore.Result r -> text(r);
-          case RestoreDrill.Result r ->
+          case RestoreWorkflow.Result r -> text(r);
+          case RestoreDrillWorkflow.Result r ->
               "%s: gid %d from %s (%s) was restored in %s and verified, %s compared. The point was %s old. The copy was deleted."
                   .formatted(
                       r.volume(),
@@ -164,8 +164,8 @@ public final class ResultTexts {
                       seconds(r.seconds()),
                       bytes(r.bytesCompared()),
                       DurationText.text((long) r.ageSeconds()));
-          case RestoreMachine.Result r -> text(r);
-          case MachineDrill.Result r ->
+          case RestoreMachineWorkflow.Result r -> text(r);
+          case MachineDrillWorkflow.Result r ->
               "%s%s as of %s booted on %s: its guest agent answered after %s. The copy was removed."
                   .formatted(
                       warnings(r.warnings()),
@@ -173,28 +173,28 @@ public final class ResultTexts {
                       time(r.time()),
                       r.host(),
                       seconds(r.seconds()));
-          case RestoreSource.Result r -> text(r);
-          case Retain.Result r ->
+          case RestoreSourceWorkflow.Result r -> text(r);
+          case RetainWorkflow.Result r ->
               "%s: %d points removed from %s, %d remaining"
                   .formatted(r.volume(), r.removed(), r.archive(), r.kept());
-          case SetRetention.Result r ->
+          case SetRetentionWorkflow.Result r ->
               "%s: the new policy is set on %s; to see what it will remove: backstay retain %1$s --archive %2$s --dry-run"
                   .formatted(r.volume(), r.archive());
-          case SetVolume.Result r when r.changes().isEmpty() ->
+          case SetVolumeWorkflow.Result r when r.changes().isEmpty() ->
               r.volume() + ": nothing changed; the volume already has these settings";
-          case SetVolume.Result r ->
+          case SetVolumeWorkflow.Result r ->
               r.changes().stream()
                   .map(change ->
                       "%s: %s %s, was %s"
                           .formatted(r.volume(), change.setting(), change.to(), change.from()))
                   .collect(Collectors.joining("\n"));
-          case CommonSnapshot.Result r ->
+          case CommonSnapshotWorkflow.Result r ->
               r.snapshots().stream()
                       .map(one -> of(one).orElseThrow() + "\n")
                       .collect(Collectors.joining())
                   + "to restore this instant, use for each volume: --at "
                   + r.time();
-          case Snapshot.Result r ->
+          case SnapshotWorkflow.Result r ->
               "%s: gid %d, %s%s, %s"
                   .formatted(
                       r.volume(),
@@ -204,18 +204,18 @@ public final class ResultTexts {
                       r.restorable()
                           ? "restorable at " + r.archive()
                           : "on its way to the archive");
-          case SwitchTarget.Result r when r.target().equals(r.before()) ->
+          case SwitchTargetWorkflow.Result r when r.target().equals(r.before()) ->
               "%s: %s is already the target".formatted(r.volume(), r.target());
-          case SwitchTarget.Result r ->
+          case SwitchTargetWorkflow.Result r ->
               "%s: the target is now %s, and %s is the standby; %s sent"
                   .formatted(r.volume(), r.target(), r.before(), bytes(r.bytesSent()));
-          case Synchronize.Result r when r.synchronous() ->
+          case SynchronizeWorkflow.Result r when r.synchronous() ->
               "%s: %s has all points up to gid %d and will receive every new change (%s sent)"
                   .formatted(r.volume(), r.archive(), r.gid(), bytes(r.bytesSent()));
-          case Synchronize.Result r ->
+          case SynchronizeWorkflow.Result r ->
               "%s: %s keeps its existing points; to send newer ones: backstay replicate %1$s --to %2$s"
                   .formatted(r.volume(), r.archive());
-          case Undelete.Result r ->
+          case UndeleteWorkflow.Result r ->
               "%s: points recovered on %s; %s; to check for remaining problems: backstay doctor %1$s"
                   .formatted(
                       r.volume(),
@@ -224,8 +224,8 @@ public final class ResultTexts {
                           ? r.storage() + " has recovered the volume's data"
                           : "the volume's data on %s could not be recovered: %s"
                               .formatted(r.storage(), r.trouble()));
-          case VerifyAll.Result r -> text(r);
-          case VerifyRestore.Result r ->
+          case VerifyAllWorkflow.Result r -> text(r);
+          case VerifyRestoreWorkflow.Result r ->
               "%s: gid %d (%s%s) is intact, %s compared, %s"
                   .formatted(
                       r.volume(),
@@ -234,7 +234,7 @@ public final class ResultTexts {
                       gap(r.gapSeconds(), r.gapEvidence()),
                       bytes(r.bytesCompared()),
                       seconds(r.seconds()));
-          case VerifySource.Result r ->
+          case VerifySourceWorkflow.Result r ->
               "%s: %s%s has the same data as the source at gid %d (%s), %s compared, %s%s"
                   .formatted(
                       r.volume(),
@@ -249,7 +249,7 @@ public final class ResultTexts {
         });
   }
 
-  public static String text(AddVolume.Result r) {
+  public static String text(AddVolumeWorkflow.Result r) {
     return "%s: %s, %s, %s at %s, backed up to %s%s"
         .formatted(
             r.volume(),
@@ -261,7 +261,7 @@ public final class ResultTexts {
             r.proxies().isEmpty() ? "" : " through " + names(r.proxies()));
   }
 
-  private static String text(ChangePrimary.Result r) {
+  private static String text(ChangePrimaryWorkflow.Result r) {
     if (r.primary().equals(r.before()))
       return "%s: %s is already the primary archive".formatted(r.volume(), r.primary());
     boolean hasGap = r.gapSeconds() != null && r.gapSeconds() != 0;
@@ -279,7 +279,7 @@ public final class ResultTexts {
   /**
    * @param aboutData text to print after the path of the volume's data
    */
-  public static String text(ClearVolume.Result r, String aboutData) {
+  public static String text(ClearVolumeWorkflow.Result r, String aboutData) {
     String destroyed =
         "%d points destroyed, %s freed".formatted(r.pointsDestroyed(), bytes(r.bytesFreed()));
     if (Names.isSetAside(r.volume()))
@@ -294,7 +294,7 @@ public final class ResultTexts {
             r.data() == null ? "" : "; the volume's data is in " + r.data() + aboutData);
   }
 
-  private static String text(Drain.Result r) {
+  private static String text(DrainWorkflow.Result r) {
     List<String> lines = new ArrayList<>();
     lines.add(
         r.moved().isEmpty()
@@ -310,7 +310,7 @@ public final class ResultTexts {
     return String.join("\n", lines);
   }
 
-  private static String text(VerifyAll.Result r) {
+  private static String text(VerifyAllWorkflow.Result r) {
     List<String> lines = new ArrayList<>();
     r.healed().forEach(one -> lines.add("healed: " + one));
     String repaired =
@@ -327,7 +327,7 @@ public final class ResultTexts {
     return String.join("\n", lines);
   }
 
-  private static String text(NewCopies.Result r) {
+  private static String text(NewCopiesWorkflow.Result r) {
     List<String> lines = new ArrayList<>();
     if (!r.copied().isEmpty())
       lines.add("made a new copy of " + names(r.copied().stream().sorted().toList()));
@@ -336,7 +336,7 @@ public final class ResultTexts {
     return lines.isEmpty() ? "no new copies are needed" : String.join("\n", lines);
   }
 
-  private static String text(ForEachVolume.Result r) {
+  private static String text(ForEachVolumeWorkflow.Result r) {
     String idle = r.nothingToDo().isEmpty() ? "" : "; nothing to do for " + names(r.nothingToDo());
     return switch (r.run()) {
       case "FullBackup", "HashBackup" -> "backed up: " + names(r.done()) + idle;
@@ -347,7 +347,7 @@ public final class ResultTexts {
     };
   }
 
-  private static String text(Recover.Result r) {
+  private static String text(RecoverWorkflow.Result r) {
     List<String> lines = new ArrayList<>();
     r.steps().forEach(step -> lines.add("- " + step));
     if (r.lost() != null) r.lost().forEach(lost -> lines.add("lost: " + lost));
@@ -362,9 +362,9 @@ public final class ResultTexts {
     return Quantity.times(String.join("\n", lines));
   }
 
-  private static String text(RecoverRaft.Result r) {
+  private static String text(RecoverRaftWorkflow.Result r) {
     Table table = new Table("node", "server", "directory", "former directory");
-    for (RecoverRaft.Node node : r.nodes())
+    for (RecoverRaftWorkflow.Node node : r.nodes())
       table.row(node.address(), node.server(), node.path(), node.old());
     return String.join(
         "\n",
@@ -377,7 +377,7 @@ public final class ResultTexts {
             + " this list.");
   }
 
-  private static String text(Replicate.Result r) {
+  private static String text(ReplicateWorkflow.Result r) {
     if (r.way() == WorkResult.Way.NOTHING)
       return "%s: %s is already up to date at gid %d".formatted(r.volume(), r.to(), r.gid());
     if (r.way() == WorkResult.Way.FETCH)
@@ -401,7 +401,7 @@ public final class ResultTexts {
             seconds(r.seconds()));
   }
 
-  public static String text(Restore.Result r) {
+  public static String text(RestoreWorkflow.Result r) {
     PointSource.Newer newer = r.newer();
     return "%s at gid %d (%s%s) was restored to %s: %s, %s written, %s"
             .formatted(
@@ -420,7 +420,7 @@ public final class ResultTexts {
         + (r.away() == null ? "" : "\n" + PointSource.words(r.away()));
   }
 
-  private static String text(RestoreMachine.Result r) {
+  private static String text(RestoreMachineWorkflow.Result r) {
     return warnings(r.warnings())
         + (r.copy()
                 ? "%s on %s is a copy as of %s, with its network links down"
@@ -440,7 +440,7 @@ public final class ResultTexts {
         .collect(Collectors.joining());
   }
 
-  private static String text(RestoreSource.Result r) {
+  private static String text(RestoreSourceWorkflow.Result r) {
     boolean canUndo = r.formerGid() != null && r.formerGid() != r.gid();
     return "%s was restored to gid %d: %s written from %s, %s; protection resumes after a hash backup; to wait for that backup: backstay run wait hash-backup/%1$s"
             .formatted(

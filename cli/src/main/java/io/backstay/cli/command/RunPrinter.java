@@ -8,11 +8,11 @@ import io.backstay.client.run.RunHandle;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.worker.RunKey;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.CheckObjects;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.NewCopies;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.io.IOException;
 
 /** Follows runs, shows their progress and prints their results. */
@@ -58,14 +58,15 @@ public record RunPrinter(Shell shell) implements Follower {
         .output()
         .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
     return switch (run.result()) {
-      case VerifySource.Result result when !result.proven() -> Failure.EXIT_PARTIAL;
-      case NewCopies.Result result when !result.failed().isEmpty() || !result.waiting().isEmpty() ->
+      case VerifySourceWorkflow.Result result when !result.proven() -> Failure.EXIT_PARTIAL;
+      case NewCopiesWorkflow.Result result
+          when !result.failed().isEmpty() || !result.waiting().isEmpty() ->
           Failure.EXIT_PARTIAL;
-      case Drain.Result result when !result.failed().isEmpty() -> Failure.EXIT_PARTIAL;
-      case ChangeDisk.Result result when result.pool().lostFiles() > 0 ->
+      case DrainWorkflow.Result result when !result.failed().isEmpty() -> Failure.EXIT_PARTIAL;
+      case ChangeDiskWorkflow.Result result when result.pool().lostFiles() > 0 ->
           RefusalCode.CORRUPT.exitCode();
-      case ChangeDisk.Result result when result.isPartial() -> Failure.EXIT_PARTIAL;
-      case CheckObjects.Result result when result.found().damaged() > 0 ->
+      case ChangeDiskWorkflow.Result result when result.isPartial() -> Failure.EXIT_PARTIAL;
+      case CheckObjectsWorkflow.Result result when result.found().damaged() > 0 ->
           RefusalCode.CORRUPT.exitCode();
       default -> 0;
     };

@@ -3,7 +3,7 @@ package io.backstay.cli.command;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.client.connection.Partial;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;

@@ -12,7 +12,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Pass;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.run.RunProgress;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.backup.FullBackupWorkflow;
 import java.io.IOException;
 import java.util.List;
 import java.util.OptionalLong;
@@ -48,10 +48,10 @@ final class ResumedBackupDemo {
     String rate = mebibytes.size() / BACKUP_SECONDS + "MiB/s";
     long killOffset = mebibytes.get(mebibytes.size() / 4);
     demo.show("backup", "full", VOLUME, "--rate-limit", rate);
-    FullBackup.Result backup =
+    FullBackupWorkflow.Result backup =
         demo.client()
             .runs()
-            .start(new FullBackup.Input(VOLUME, rate, null))
+            .start(new FullBackupWorkflow.Input(VOLUME, rate, null))
             .await(
                 ScratchGroup.ASK_EVERY,
                 progress -> {

@@ -10,7 +10,7 @@ import io.backstay.client.status.Diagnosis;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Step;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.Heal;
+import io.backstay.workflow.recovery.HealWorkflow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,7 +40,7 @@ final class PoolRepairs {
   private static boolean isSafe(Step step) {
     return step instanceof Step.StartRepair
         || step instanceof Step.Disk disk && disk.verb() == Step.Disk.Verb.ADD
-        || step instanceof Step.Run run && run.input() instanceof Heal.Input;
+        || step instanceof Step.Run run && run.input() instanceof HealWorkflow.Input;
   }
 
   /**

@@ -13,10 +13,10 @@ import io.backstay.client.status.Diagnosis;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Step;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -118,7 +118,7 @@ public final class RecoverCommand extends ShellCommand {
     List<String> sources =
         found.problems().stream()
             .flatMap(one -> copies(one).stream())
-            .map(Replicate.Input::archive)
+            .map(ReplicateWorkflow.Input::archive)
             .filter(Objects::nonNull)
             .toList();
     if (sources.isEmpty()) return false;
@@ -135,10 +135,10 @@ public final class RecoverCommand extends ShellCommand {
     return true;
   }
 
-  private static List<Replicate.Input> copies(Problem problem) {
-    List<Replicate.Input> copies = new ArrayList<>();
+  private static List<ReplicateWorkflow.Input> copies(Problem problem) {
+    List<ReplicateWorkflow.Input> copies = new ArrayList<>();
     for (Step step : problem.remedy().steps())
-      if (step instanceof Step.Run(Replicate.Input copy)) copies.add(copy);
+      if (step instanceof Step.Run(ReplicateWorkflow.Input copy)) copies.add(copy);
     return copies;
   }
 
@@ -201,7 +201,7 @@ public final class RecoverCommand extends ShellCommand {
   private int recover(List<Problem> problems) throws Exception {
     TreeSet<String> volumes = new TreeSet<>();
     TreeSet<String> waiting = new TreeSet<>();
-    Map<String, Predicate<Recover.Question>> agreed = new HashMap<>();
+    Map<String, Predicate<RecoverWorkflow.Question>> agreed = new HashMap<>();
 
     for (Problem problem : problems) {
       String name = problem.about();
@@ -233,7 +233,7 @@ public final class RecoverCommand extends ShellCommand {
 
   /** One volume's missing point must not stop the recovery of the others. */
   private void noteDownload(Problem problem) throws IOException, InterruptedException {
-    for (Replicate.Input copy : copies(problem)) {
+    for (ReplicateWorkflow.Input copy : copies(problem)) {
       try {
         new DownloadNote(shell).before(copy.volume(), copy.archive(), copy.which());
       } catch (RefusedException e) {
@@ -243,11 +243,11 @@ public final class RecoverCommand extends ShellCommand {
   }
 
   private RunInput<?> input(TreeSet<String> volumes) {
-    if (volumes.size() == 1) return new Recover.Input(volumes.getFirst(), patience);
+    if (volumes.size() == 1) return new RecoverWorkflow.Input(volumes.getFirst(), patience);
     String names = String.join(",", volumes);
-    return new ForEachVolume.Input(
+    return new ForEachVolumeWorkflow.Input(
         names.length() > NAMES_MAX ? "*" : names,
-        Recover.class.getSimpleName(),
+        RecoverWorkflow.TYPE,
         patience == null ? Map.of() : Map.of("patience", patience));
   }
 }

@@ -9,7 +9,7 @@ import io.backstay.cli.terminal.Table;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.recovery.RecoveryOutline;
-import io.backstay.workflow.Recover;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -113,7 +113,7 @@ public final class RecoverCommands {
     @Override
     public Integer call() throws Exception {
       RecoveryClient recoveries = shell.client().recoveries();
-      Recover.Question question = recoveries.asked(volume);
+      RecoverWorkflow.Question question = recoveries.asked(volume);
       if (!yes) {
         shell.output().say(question.finding());
         new Confirmation(shell).ask(volume, question.loses());

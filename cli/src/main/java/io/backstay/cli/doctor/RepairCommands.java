@@ -10,7 +10,7 @@ import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.RepairStatus;
 import io.backstay.client.status.ServerPool;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.placement.NewCopiesWorkflow;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -86,7 +86,7 @@ public final class RepairCommands {
         return 0;
       }
       pools.requireOperator();
-      var input = new NewCopies.Input(volumes, false);
+      var input = new NewCopiesWorkflow.Input(volumes, false);
       boolean areAllHurried = true;
       for (ServerPool pool : pools.all().value()) areAllHurried &= hurry(pools, pool.archive());
       int exit = run(input, RunPrinter.Stay.of(detach));

@@ -18,8 +18,8 @@ import io.backstay.host.group.Version;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.DurationText;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -157,7 +157,7 @@ public final class DrillCommand extends ShellCommand {
       throw new ParameterException(
           spec.commandLine(), "--volume and --archive apply only to 'drill restore'");
     if (isRestore) {
-      var input = new RestoreDrill.Input(volume, archive);
+      var input = new RestoreDrillWorkflow.Input(volume, archive);
       new DownloadNote(shell).before(volume, archive, WhichPoint.NEWEST);
       return run(input);
     }

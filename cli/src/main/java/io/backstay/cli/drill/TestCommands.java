@@ -11,7 +11,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.PoolFacts;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,8 +3,8 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.retention.ApplyWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,7 +32,7 @@ public final class ApplyCommand extends VolumeCommand {
     long gid = chosen.point().gid();
     shell.note("up to " + chosen.words());
     // Pass the gid, so that exactly the points that the user confirmed are removed.
-    var input = new Apply.Input(volume, gid, null, null, null, options.archive);
+    var input = new ApplyWorkflow.Input(volume, gid, null, null, null, options.archive);
     return options.run(
         shell, new Work.Apply(gid, Optional.empty()), input, "all points before gid " + gid);
   }

@@ -4,10 +4,10 @@ import io.backstay.cli.command.AtOnce;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.model.Names;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.RunInput;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -52,7 +52,8 @@ public final class BackupCommands {
       if (options.archive != null) with.put("archive", options.archive);
       String type = input("any").workflowType();
       return run(
-          new ForEachVolume.Input(names, type, with, atOnce.number().orElse(null)), options.stay());
+          new ForEachVolumeWorkflow.Input(names, type, with, atOnce.number().orElse(null)),
+          options.stay());
     }
   }
 
@@ -69,7 +70,7 @@ public final class BackupCommands {
 
     @Override
     RunInput<?> input(String volume) {
-      return new FullBackup.Input(volume, options.rateLimit, options.archive);
+      return new FullBackupWorkflow.Input(volume, options.rateLimit, options.archive);
     }
   }
 
@@ -83,7 +84,7 @@ public final class BackupCommands {
 
     @Override
     RunInput<?> input(String volume) {
-      return new HashBackup.Input(volume, options.rateLimit, options.archive);
+      return new HashBackupWorkflow.Input(volume, options.rateLimit, options.archive);
     }
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.cli.point;
 
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.workflow.Heal;
+import io.backstay.workflow.recovery.HealWorkflow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -33,6 +33,6 @@ public final class HealCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    return run(new Heal.Input(volume, archive, from), RunPrinter.Stay.of(detach));
+    return run(new HealWorkflow.Input(volume, archive, from), RunPrinter.Stay.of(detach));
   }
 }

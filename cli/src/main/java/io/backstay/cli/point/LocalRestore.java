@@ -14,7 +14,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.seam.DeviceFacts;
-import io.backstay.workflow.Restore;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,8 +70,8 @@ record LocalRestore(Shell shell, FoundPoint point, String node, Path path) {
                   bytesPerSecondMax,
                   done -> progress.at("restoring", done, sizeBytes));
     }
-    Restore.Result result =
-        new Restore.Result(
+    RestoreWorkflow.Result result =
+        new RestoreWorkflow.Result(
             point.volume(),
             point.gid(),
             path.toString(),

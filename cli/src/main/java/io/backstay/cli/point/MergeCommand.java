@@ -2,7 +2,7 @@ package io.backstay.cli.point;
 
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.model.Work;
-import io.backstay.workflow.Merge;
+import io.backstay.workflow.retention.MergeWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,7 +29,7 @@ public final class MergeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new Merge.Input(volume, fromGid, toGid, options.archive);
+    var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive);
     Work work = new Work.Merge(fromGid, toGid, Optional.empty());
     return options.run(shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
   }

@@ -9,7 +9,7 @@ import io.backstay.cli.terminal.Table;
 import io.backstay.client.point.ArchivePoints;
 import io.backstay.model.Point;
 import io.backstay.wire.Command.ListPoints;
-import io.backstay.workflow.DeletePoint;
+import io.backstay.workflow.retention.DeletePointWorkflow;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -141,7 +141,7 @@ public final class PointCommands {
 
     @Override
     public Integer call() throws Exception {
-      var input = new DeletePoint.Input(volume, gid);
+      var input = new DeletePointWorkflow.Input(volume, gid);
       shell.client().runs().requireAvailable();
       if (!yes)
         new Confirmation(shell).ask(volume, "the point with gid %d of %s".formatted(gid, volume));

@@ -5,7 +5,7 @@ import io.backstay.cli.terminal.LocalTime;
 import io.backstay.client.point.FoundPoint;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.PointSource;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 import java.time.Instant;
 import picocli.CommandLine.ArgGroup;

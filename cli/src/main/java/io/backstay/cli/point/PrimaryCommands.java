@@ -3,8 +3,8 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.workflow.ChangePrimary;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
@@ -66,9 +66,9 @@ public final class PrimaryCommands {
             "specify a volume and an archive (backstay primary set vol1 a1), or --all and an"
                 + " archive (backstay primary set --all a1)");
       String archive = names.getLast();
-      if (!all) return run(new ChangePrimary.Input(names.getFirst(), archive, acceptGap));
+      if (!all) return run(new ChangePrimaryWorkflow.Input(names.getFirst(), archive, acceptGap));
       var input =
-          new ForEachVolume.Input(
+          new ForEachVolumeWorkflow.Input(
               "*", "ChangePrimary", Map.of("to", archive, "acceptGap", acceptGap));
       print(
           new RunPrinter(shell).follow(shell.client().runs().start(input)),

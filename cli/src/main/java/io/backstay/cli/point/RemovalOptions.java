@@ -7,7 +7,7 @@ import io.backstay.client.GroupClient;
 import io.backstay.client.point.RemovalPreview;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
 import java.io.IOException;
 import picocli.CommandLine.Option;
 

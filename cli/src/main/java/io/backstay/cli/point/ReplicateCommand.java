@@ -3,7 +3,7 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -62,7 +62,7 @@ public final class ReplicateCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     var input =
-        new Replicate.Input(
+        new ReplicateWorkflow.Input(
             volume,
             to,
             options.archive,

@@ -20,11 +20,11 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Rate;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -171,7 +171,7 @@ public final class RestoreCommand extends VolumeCommand {
     if (isLocal && (overwrite || !shell.localGroup().connection().operator().exist()))
       return toFile(
           which, Path.of(place.path()), shell.localGroup().prepareReading(volume, archive));
-    Restore.Result result;
+    RestoreWorkflow.Result result;
     try (FileProgress progress = new FileProgress(shell)) {
       result =
           new DirectRestore(shell.client().connection())
@@ -216,8 +216,8 @@ public final class RestoreCommand extends VolumeCommand {
     return 0;
   }
 
-  private Restore.Input input(WhichPoint which, String to) {
-    return new Restore.Input(
+  private RestoreWorkflow.Input input(WhichPoint which, String to) {
+    return new RestoreWorkflow.Input(
         volume,
         which.gid(),
         which.at(),
@@ -233,7 +233,7 @@ public final class RestoreCommand extends VolumeCommand {
   private int inPlace(WhichPoint which) throws RefusedException, IOException, InterruptedException {
     if (overwrite || rateLimit != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
-    RestoreSource.Input input = inPlaceInput(which, archive);
+    RestoreSourceWorkflow.Input input = inPlaceInput(which, archive);
     Optional<LocalAttachment> attachment = shell.attachments().find(volume);
     Optional<Path> mounted =
         attachment.isPresent() ? attachment.get().ownMount() : Optional.empty();
@@ -257,7 +257,7 @@ public final class RestoreCommand extends VolumeCommand {
   }
 
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
-  private int runUnmounted(RestoreSource.Input input, LocalAttachment attachment)
+  private int runUnmounted(RestoreSourceWorkflow.Input input, LocalAttachment attachment)
       throws RefusedException, IOException, InterruptedException {
     OwnMount.requireResponsive(shell, volume);
     attachment.release();
@@ -272,8 +272,8 @@ public final class RestoreCommand extends VolumeCommand {
     return exit;
   }
 
-  private RestoreSource.Input inPlaceInput(WhichPoint which, String from) {
-    return new RestoreSource.Input(
+  private RestoreSourceWorkflow.Input inPlaceInput(WhichPoint which, String from) {
+    return new RestoreSourceWorkflow.Input(
         volume,
         which.gid(),
         which.at(),

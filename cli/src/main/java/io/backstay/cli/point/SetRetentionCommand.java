@@ -9,7 +9,7 @@ import io.backstay.client.schedule.RetentionClient;
 import io.backstay.client.schedule.RetentionOutcome;
 import io.backstay.diagnosis.CopyRetention;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

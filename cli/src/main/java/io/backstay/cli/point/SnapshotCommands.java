@@ -6,8 +6,8 @@ import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.client.point.PointClient;
 import io.backstay.seam.Time;
-import io.backstay.workflow.CommonSnapshot;
-import io.backstay.workflow.Snapshot;
+import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
@@ -67,8 +67,8 @@ public final class SnapshotCommands {
       String request = request(shell.time());
       return run(
           names.contains(",")
-              ? new CommonSnapshot.Input(names, label, !noWait, request)
-              : new Snapshot.Input(names, label, !noWait, request));
+              ? new CommonSnapshotWorkflow.Input(names, label, !noWait, request)
+              : new SnapshotWorkflow.Input(names, label, !noWait, request));
     }
 
     /** A unique id, because attaching to an earlier run would yield an older snapshot. */

@@ -2,7 +2,7 @@ package io.backstay.cli.point;
 
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -40,7 +40,7 @@ public final class SynchronizeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new Synchronize.Input(volume, archive, stop, rateLimit);
+    var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit);
     return run(input, RunPrinter.Stay.of(detach));
   }
 }

@@ -5,10 +5,10 @@ import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.ServerPool;
 import io.backstay.wire.PoolFacts;
-import io.backstay.workflow.VerifyAll;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.VerifySource;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -73,8 +73,8 @@ public final class VerifyCommand extends ShellCommand {
       throw new IllegalArgumentException("specify a volume, or --full to verify everything");
     if (source) return compare(which);
     if (rateLimit != null) throw new IllegalArgumentException("--rate-limit requires --source");
-    VerifyRestore.Input input =
-        new VerifyRestore.Input(
+    VerifyRestoreWorkflow.Input input =
+        new VerifyRestoreWorkflow.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive);
     new DownloadNote(shell).before(volume, archive, which);
     return run(input, RunPrinter.Stay.of(detach));
@@ -86,7 +86,7 @@ public final class VerifyCommand extends ShellCommand {
           "--full reads all points, so it cannot be combined with --source, --rate-limit, --gid,"
               + " --at, --label or --max-gap");
     if (volume == null) notePools();
-    return run(new VerifyAll.Input(volume, archive), RunPrinter.Stay.of(detach));
+    return run(new VerifyAllWorkflow.Input(volume, archive), RunPrinter.Stay.of(detach));
   }
 
   /** "No damage" says nothing about shards that were not there to be read. */
@@ -111,6 +111,7 @@ public final class VerifyCommand extends ShellCommand {
       throw new IllegalArgumentException(
           "--source compares the volume's current data, so it cannot be combined with --gid,"
               + " --at, --label or --max-gap");
-    return run(new VerifySource.Input(volume, archive, rateLimit), RunPrinter.Stay.of(detach));
+    return run(
+        new VerifySourceWorkflow.Input(volume, archive, rateLimit), RunPrinter.Stay.of(detach));
   }
 }

@@ -9,7 +9,7 @@ import io.backstay.client.server.PoolClient;
 import io.backstay.model.PoolNames;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.CheckObjects;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -87,7 +87,7 @@ public final class ObjectCommands {
     @Option(names = "--detach", description = "Start the run and return immediately.")
     private boolean detach;
 
-    final int follow(CheckObjects.Input input)
+    final int follow(CheckObjectsWorkflow.Input input)
         throws RefusedException, IOException, InterruptedException {
       return new RunPrinter(shell)
           .print(shell.client().pools().check(input), RunPrinter.Stay.of(detach));
@@ -104,7 +104,7 @@ public final class ObjectCommands {
   static final class Verify extends Check {
     @Override
     public Integer call() throws Exception {
-      return follow(new CheckObjects.Input(archive(), object, false));
+      return follow(new CheckObjectsWorkflow.Input(archive(), object, false));
     }
   }
 
@@ -118,7 +118,7 @@ public final class ObjectCommands {
   static final class Repair extends Check {
     @Override
     public Integer call() throws Exception {
-      return follow(new CheckObjects.Input(archive(), object, true));
+      return follow(new CheckObjectsWorkflow.Input(archive(), object, true));
     }
   }
 }

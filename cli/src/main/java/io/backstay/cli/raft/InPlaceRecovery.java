@@ -7,31 +7,31 @@ import io.backstay.client.GroupClient;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunHandle;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code raft recover --in-place}: starts {@link RecoverRaft}, and answers its approval request. If
- * the command is interrupted, run it again to resume.
+ * {@code raft recover --in-place}: starts {@link RecoverRaftWorkflow}, and answers its approval
+ * request. If the command is interrupted, run it again to resume.
  */
 public record InPlaceRecovery(Shell shell) {
 
   int run(String cluster, List<String> nodes, boolean agreed)
       throws RefusedException, IOException, InterruptedException {
-    RecoverRaft.Input input = new RecoverRaft.Input(cluster, nodes);
+    RecoverRaftWorkflow.Input input = new RecoverRaftWorkflow.Input(cluster, nodes);
     GroupClient client = shell.client();
-    RunHandle<RecoverRaft.Result> run = client.runs().start(input);
-    Optional<Recover.Question> question =
+    RunHandle<RecoverRaftWorkflow.Result> run = client.runs().start(input);
+    Optional<RecoverWorkflow.Question> question =
         client.recoveries().awaitQuestion(run, cluster, shell.output()::say);
     if (question.isPresent()) answer(question.get(), client.recoveries(), agreed);
     RunPrinter printer = new RunPrinter(shell);
     return printer.print(printer.await(run));
   }
 
-  private void answer(Recover.Question question, RecoveryClient recoveries, boolean agreed)
+  private void answer(RecoverWorkflow.Question question, RecoveryClient recoveries, boolean agreed)
       throws RefusedException, IOException, InterruptedException {
     shell.output().say(question.finding());
     if (!agreed && !shell.answers()) {

@@ -13,7 +13,7 @@ import io.backstay.client.schedule.NewPolicy;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.policy.Plan;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

@@ -10,7 +10,7 @@ import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;

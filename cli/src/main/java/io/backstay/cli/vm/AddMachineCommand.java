@@ -9,7 +9,7 @@ import io.backstay.client.schedule.Keep;
 import io.backstay.client.schedule.NewPolicy;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.workflow.Span;
+import io.backstay.workflow.core.Span;
 import java.nio.file.Path;
 import java.time.ZoneId;
 import java.util.List;

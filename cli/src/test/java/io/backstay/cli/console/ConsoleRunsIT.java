@@ -36,10 +36,10 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
 import io.backstay.worker.TemporalAccess;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import io.grpc.Server;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.temporal.internal.testservice.GRPCServerHelper;
@@ -251,7 +251,7 @@ class ConsoleRunsIT {
         .matches("h2:/restores/vol0-gid0-\\d{8}T\\d{6}Z.temporary.img");
     assertThat(runs.open("console/vol0/restore").orElseThrow().input().orElseThrow())
         .isInstanceOfSatisfying(
-            Restore.Input.class,
+            RestoreWorkflow.Input.class,
             input -> {
               assertThat(input.overwrite()).isFalse();
               assertThat(input.grant()).isNull();
@@ -296,7 +296,8 @@ class ConsoleRunsIT {
 
   @Test
   void answersContainNoGrants() throws Exception {
-    String run = ended(new ForEachVolume.Input("*", "Retain", Map.of("grant", SECRET)), "test");
+    String run =
+        ended(new ForEachVolumeWorkflow.Input("*", "Retain", Map.of("grant", SECRET)), "test");
     schedule("nightly", "*");
 
     Got shown = get("*", run);
@@ -310,9 +311,10 @@ class ConsoleRunsIT {
 
   @Test
   void aPassForSomeVolumesLearnsNothingAboutOthers() throws Exception {
-    String own = ended(new FullBackup.Input("vol0", null, null), "payroll is in the way");
-    String other = ended(new FullBackup.Input("payroll", null, null), "test");
-    String both = ended(new ForEachVolume.Input("vol0,payroll", "FullBackup", null), "test");
+    String own = ended(new FullBackupWorkflow.Input("vol0", null, null), "payroll is in the way");
+    String other = ended(new FullBackupWorkflow.Input("payroll", null, null), "test");
+    String both =
+        ended(new ForEachVolumeWorkflow.Input("vol0,payroll", "FullBackup", null), "test");
     schedule("both", "vol0,payroll");
     schedule("payroll-keep", "payroll");
 
@@ -336,7 +338,7 @@ class ConsoleRunsIT {
     begin("verify", "vol0");
     assertThat(get("*", "/runs").json()).hasSize(1);
 
-    runs.start(new FullBackup.Input("vol0", null, null));
+    runs.start(new FullBackupWorkflow.Input("vol0", null, null));
     group.later = Duration.ofSeconds(2);
     assertThat(get("*", "/runs").json()).hasSize(2);
   }

@@ -10,7 +10,7 @@ import io.backstay.client.status.Finding;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
-import io.backstay.recovery.Way;
+import io.backstay.diagnosis.Way;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.IOException;

@@ -22,9 +22,9 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -121,7 +121,8 @@ class DryRunTest {
     servers.log("log0", ServedLog.with("nbdfuse (pid 7)"));
     InPlaceEffect effect =
         points(servers)
-            .previewRestore(new RestoreSource.Input("log0", 3L, null, null, null, null, null));
+            .previewRestore(
+                new RestoreSourceWorkflow.Input("log0", 3L, null, null, null, null, null));
     assertThat(effect.gid()).isEqualTo(3);
     assertThat(effect.obstacles()).extracting(Refusal::code).containsExactly(RefusalCode.IN_USE);
     assertThat(RestoreText.of(effect))

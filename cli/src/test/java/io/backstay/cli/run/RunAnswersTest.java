@@ -11,19 +11,19 @@ import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.run.Completed;
 import io.backstay.client.run.RunHandle;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.VolumeSettings.Change;
 import io.backstay.seam.Time;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.Drain;
-import io.backstay.workflow.Merge;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.SetVolume;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.Undelete;
-import io.backstay.workflow.VerifySource;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.placement.DrainWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.MergeWorkflow;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import io.backstay.workflow.volume.UndeleteWorkflow;
+import io.backstay.workflow.volume.VolumeSettings.Change;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -47,15 +47,15 @@ class RunAnswersTest {
     return new Arguments[] {
       Arguments.of(
           "snapshot-take",
-          new Snapshot.Result("log0", 9, T0, "before-upgrade", true, "a0"),
+          new SnapshotWorkflow.Result("log0", 9, T0, "before-upgrade", true, "a0"),
           "log0: gid 9, " + SHOWN + ", before-upgrade, restorable at a0"),
       Arguments.of(
           "snapshot-take",
-          new Snapshot.Result("log0", 9, T0, null, false, null),
+          new SnapshotWorkflow.Result("log0", 9, T0, null, false, null),
           "log0: gid 9, " + SHOWN + ", on its way to the archive"),
       Arguments.of(
           "volume-set",
-          new SetVolume.Result(
+          new SetVolumeWorkflow.Result(
               "log0",
               2,
               List.of(
@@ -64,31 +64,31 @@ class RunAnswersTest {
           "log0: compression zstd:3, was snappy\nlog0: log-rate-limit none, was 100.0 MiB/s"),
       Arguments.of(
           "volume-set",
-          new SetVolume.Result("log0", 2, List.of()),
+          new SetVolumeWorkflow.Result("log0", 2, List.of()),
           "log0: nothing changed; the volume already has these settings"),
       Arguments.of(
           "apply",
-          new Apply.Result("log0", 7, "a0", 5, 4, 1 << 20, 1.5),
+          new ApplyWorkflow.Result("log0", 7, "a0", 5, 4, 1 << 20, 1.5),
           "log0: gid 7 is now the oldest point on a0; 5 diffs applied, 4 points destroyed, 1.0 MiB"
               + " freed, 1.5 s"),
       Arguments.of(
           "volume-clear",
-          new ClearVolume.Result("log0", 32, 1 << 20, null, null),
+          new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, null, null),
           "log0: cleared, 32 points destroyed, 1.0 MiB freed"),
       Arguments.of(
           "volume-clear",
-          new ClearVolume.Result("log0", 32, 1 << 20, "/srv/x", T0),
+          new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, "/srv/x", T0),
           "log0: cleared, 32 points deleted, recoverable until "
               + SHOWN
               + "; to recover them: backstay undelete log0; the volume's data is in /srv/x"),
       Arguments.of(
           "undelete",
-          new Undelete.Result("log0", List.of("a0", "a1"), "s0", null),
+          new UndeleteWorkflow.Result("log0", List.of("a0", "a1"), "s0", null),
           "log0: points recovered on a0, a1; s0 has recovered the volume's data; to check for remaining problems:"
               + " backstay doctor log0"),
       Arguments.of(
           "merge",
-          new Merge.Result("log0", 3, 9, "a0", 6, 1, 2 << 20, 1 << 20, 5, 1.5),
+          new MergeWorkflow.Result("log0", 3, 9, "a0", 6, 1, 2 << 20, 1 << 20, 5, 1.5),
           "log0: merged 6 diffs (gid 3 to 9) on a0 into 1 (1.0 MiB, previously 2.0 MiB); 5 points"
               + " destroyed, 1.5 s"),
       Arguments.of(
@@ -105,8 +105,8 @@ class RunAnswersTest {
     };
   }
 
-  private static Restore.Result restored(Double gap, ChosenPoint.Evidence evidence) {
-    return new Restore.Result(
+  private static RestoreWorkflow.Result restored(Double gap, ChosenPoint.Evidence evidence) {
+    return new RestoreWorkflow.Result(
         "log0", 9, "n0:/x", 1 << 20, 2 << 20, 1.5, null, T0, gap, evidence, "a0", null, null);
   }
 
@@ -148,10 +148,11 @@ class RunAnswersTest {
 
     assertThat(
             Stream.of(
-                    new VerifySource.Result("v", 1, "a0", true, 1, 1, T0, null),
-                    new VerifySource.Result("v", 1, "a0", false, 1, 1, T0, "it was written to"),
-                    new Drain.Result("a0", List.of("v"), List.of(), Map.of()),
-                    new Drain.Result("a0", List.of(), List.of(), Map.of("v", "a1 is full")))
+                    new VerifySourceWorkflow.Result("v", 1, "a0", true, 1, 1, T0, null),
+                    new VerifySourceWorkflow.Result(
+                        "v", 1, "a0", false, 1, 1, T0, "it was written to"),
+                    new DrainWorkflow.Result("a0", List.of("v"), List.of(), Map.of()),
+                    new DrainWorkflow.Result("a0", List.of(), List.of(), Map.of("v", "a1 is full")))
                 .map(result -> new RunPrinter(shell).print(new Completed<>("id", "run", result))))
         .containsExactly(0, 3, 0, 3);
   }

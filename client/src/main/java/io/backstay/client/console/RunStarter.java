@@ -24,16 +24,16 @@ import io.backstay.wire.Reply;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.RunRow;
 import io.backstay.worker.Runs;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreDrill;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.Snapshot;
-import io.backstay.workflow.VerifyRestore;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -97,7 +97,9 @@ public record RunStarter(
         id,
         run.runId(),
         summary,
-        input instanceof Restore.Input restore ? Optional.of(restore.to()) : Optional.empty());
+        input instanceof RestoreWorkflow.Input restore
+            ? Optional.of(restore.to())
+            : Optional.empty());
   }
 
   /** The volume itself, or all volumes of its virtual machine, sorted. */
@@ -131,17 +133,18 @@ public record RunStarter(
             throw running(request, held.workflowId());
         // Like a policy's backup: the disks are frozen together, and new disks are copied in full.
         yield volumes.size() > 1
-            ? new ForEachVolume.Input(
-                String.join(",", volumes), HashBackup.class.getSimpleName(), Map.of())
+            ? new ForEachVolumeWorkflow.Input(
+                String.join(",", volumes), HashBackupWorkflow.TYPE, Map.of())
             : backup(record);
       }
       case SNAPSHOT -> snapshot(record);
       case VERIFY -> {
         FoundPoint point = point(request);
-        yield new VerifyRestore.Input(volume, point.gid(), record.unlessPrimary(point.archive()));
+        yield new VerifyRestoreWorkflow.Input(
+            volume, point.gid(), record.unlessPrimary(point.archive()));
       }
       case REHEARSAL ->
-          new RestoreDrill.Input(volume, record.unlessPrimary(point(request).archive()));
+          new RestoreDrillWorkflow.Input(volume, record.unlessPrimary(point(request).archive()));
       case RESTORE -> restore(point(request), view);
     };
   }
@@ -150,21 +153,21 @@ public record RunStarter(
       throws RefusedException, IOException, InterruptedException {
     String volume = record.volume();
     if (facts(record.primary(), volume).flatMap(Reply.VolumeFacts::newest).isEmpty())
-      return new FullBackup.Input(volume, null, null);
+      return new FullBackupWorkflow.Input(volume, null, null);
     if (record.log().isPresent() && isLogSent(record))
       throw new RefusedException(
           Refusal.of(RefusalCode.LOG_UNBROKEN, "the volume is backed up continuously")
               .attempted("back up " + volume)
               .found("its log has no gap")
               .next("to keep this moment, take a snapshot instead"));
-    return new HashBackup.Input(volume, null, null);
+    return new HashBackupWorkflow.Input(volume, null, null);
   }
 
   /** Refuses here rather than in the run, so that the attempt does not count toward the limit. */
-  private Snapshot.Input snapshot(ProtectionRecord record)
+  private SnapshotWorkflow.Input snapshot(ProtectionRecord record)
       throws RefusedException, IOException, InterruptedException {
     ArchiveChoice.requireLog(record, "take a snapshot of");
-    if (isLogSent(record)) return new Snapshot.Input(record.volume(), null, true, null);
+    if (isLogSent(record)) return new SnapshotWorkflow.Input(record.volume(), null, true, null);
     throw new RefusedException(
         Refusal.of(RefusalCode.NOT_PROTECTED, "a snapshot would not be restorable")
             .attempted("take a snapshot of " + record.volume())
@@ -195,7 +198,7 @@ public record RunStarter(
   }
 
   /** The input has no grant, so the archive refuses to overwrite a file or to leave its roots. */
-  private Restore.Input restore(FoundPoint point, CatalogView view)
+  private RestoreWorkflow.Input restore(FoundPoint point, CatalogView view)
       throws RefusedException, IOException, InterruptedException {
     Command find = new Command.FindRestoreRoot(point.chosen().point().sizeBytes());
     String root =
@@ -211,7 +214,7 @@ public record RunStarter(
         new Place(
             view.server(point.archive()).map(ServerRecord::node),
             Path.of(root, name).normalize().toString());
-    return new Restore.Input(
+    return new RestoreWorkflow.Input(
         point.volume(),
         point.gid(),
         null,

@@ -19,10 +19,10 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.MachineRuns;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.vm.MachineRuns;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -117,12 +117,12 @@ public record MachineAddition(
       throws RefusedException, IOException, InterruptedException {
     follower.follow(
         runs.start(
-            new ForEachVolume.Input(policy.volumes(), HashBackup.class.getSimpleName(), Map.of())));
+            new ForEachVolumeWorkflow.Input(policy.volumes(), HashBackupWorkflow.TYPE, Map.of())));
     for (String archive : policy.copies())
       follower.follow(
           runs.start(
-              new ForEachVolume.Input(
-                  policy.volumes(), Replicate.class.getSimpleName(), Map.of("to", archive))));
+              new ForEachVolumeWorkflow.Input(
+                  policy.volumes(), ReplicateWorkflow.TYPE, Map.of("to", archive))));
   }
 
   private static void requireCopies(Servers servers, CatalogView view, List<String> copies)

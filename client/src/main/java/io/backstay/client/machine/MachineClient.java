@@ -16,8 +16,8 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
-import io.backstay.workflow.Grants;
-import io.backstay.workflow.MachineDrill;
+import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.vm.MachineDrillWorkflow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -230,7 +230,8 @@ public record MachineClient(Connection connection, StatusClient status) {
    * @param on the host; empty for the VM's own
    * @see MachineDrill.Input the other parameters
    */
-  public MachineDrill.Input drill(String vm, Optional<String> on, String directory, String timeout)
+  public MachineDrillWorkflow.Input drill(
+      String vm, Optional<String> on, String directory, String timeout)
       throws RefusedException, IOException, InterruptedException {
     CatalogView view = connection.servers().catalog();
     Hosts hosts = Hosts.ask(connection, view, view.servers(Role.STORAGE));
@@ -240,7 +241,7 @@ public record MachineClient(Connection connection, StatusClient status) {
     var access =
         new MachineAccess(
             connection.group(), Names.MACHINE + volumes.prefix(), Optional.of(storage));
-    return new MachineDrill.Input(
+    return new MachineDrillWorkflow.Input(
         volumes.definition().volume(),
         storage,
         directory,

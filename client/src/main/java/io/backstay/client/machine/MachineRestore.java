@@ -19,8 +19,8 @@ import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.worker.Runs;
-import io.backstay.workflow.Grants;
-import io.backstay.workflow.RestoreMachine;
+import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.vm.RestoreMachineWorkflow;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -71,7 +71,7 @@ public record MachineRestore(
    *     terminated first
    */
   public record Prepared(
-      RestoreMachine.Input input,
+      RestoreMachineWorkflow.Input input,
       String host,
       Optional<MachinePreview> preview,
       Optional<String> whyCopy,
@@ -100,7 +100,7 @@ public record MachineRestore(
             .filter(server -> lost.isPresent() && !hosts.heard().containsKey(server))
             .map(hosts::host);
     for (MachineOrder order : mayBeCopy ? List.of(original, copy) : List.of(original)) {
-      Optional<RestoreMachine.Input> running =
+      Optional<RestoreMachineWorkflow.Input> running =
           replaces.isPresent() ? Optional.empty() : running(connection, order);
       if (running.isPresent())
         return new Prepared(
@@ -134,7 +134,7 @@ public record MachineRestore(
             .preview();
     if (preview.former().isPresent()) requireMeant(preview);
     var input =
-        new RestoreMachine.Input(
+        new RestoreMachineWorkflow.Input(
             order.copy().approved(preview.hostResources()).build(), Grants.encode(access));
     return new Prepared(input, storage.node(), Optional.of(preview), whyCopy, replaces);
   }
@@ -178,20 +178,21 @@ public record MachineRestore(
   }
 
   /** The input of the open run that has this order's workflow id. */
-  private static Optional<RestoreMachine.Input> open(Connection connection, MachineOrder order)
-      throws IOException {
+  private static Optional<RestoreMachineWorkflow.Input> open(
+      Connection connection, MachineOrder order) throws IOException {
     return connection
         .runs()
-        .open(new RestoreMachine.Input(order, null).workflowId())
+        .open(new RestoreMachineWorkflow.Input(order, null).workflowId())
         .flatMap(Runs.Open::input)
-        .filter(RestoreMachine.Input.class::isInstance)
-        .map(RestoreMachine.Input.class::cast);
+        .filter(RestoreMachineWorkflow.Input.class::isInstance)
+        .map(RestoreMachineWorkflow.Input.class::cast);
   }
 
   /** The input of an open run for the same order, such as one whose command was killed. */
-  private static Optional<RestoreMachine.Input> running(Connection connection, MachineOrder order)
+  private static Optional<RestoreMachineWorkflow.Input> running(
+      Connection connection, MachineOrder order)
       throws RefusedException, IOException, InterruptedException {
-    RestoreMachine.Input input = open(connection, order).orElse(null);
+    RestoreMachineWorkflow.Input input = open(connection, order).orElse(null);
     if (input == null) return Optional.empty();
     String id = input.workflowId();
     // Attaching renews the grant. Anybody with access to Temporal could have started the run, so

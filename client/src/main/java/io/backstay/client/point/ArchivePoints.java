@@ -15,7 +15,7 @@ import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.ListVolumes;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -13,7 +13,6 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
-import io.backstay.policy.RestorePlan;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
@@ -21,9 +20,10 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Rate;
-import io.backstay.workflow.Restore;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.restore.RestorePlan;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -60,7 +60,7 @@ public final class DirectRestore {
    *
    * @param progress receives each report of the archive
    */
-  public Restore.Result run(Restore.Input input, Consumer<OperationReport> progress)
+  public RestoreWorkflow.Result run(RestoreWorkflow.Input input, Consumer<OperationReport> progress)
       throws RefusedException, IOException, InterruptedException {
     CatalogView view = servers.catalog();
     ProtectionRecord record = VolumeRecords.find(servers, input.volume());
@@ -96,7 +96,7 @@ public final class DirectRestore {
         watch(plan, new Command.Start(operation, plan.volume(), 0, work), progress);
     servers.tell(plan.archive(), new Command.ReleaseHold(operation, plan.volume()));
     if (last.result().orElse(null) instanceof WorkResult.Restored done)
-      return Restore.Result.of(input, plan, done);
+      return RestoreWorkflow.Result.of(input, plan, done);
     throw new RefusedException(
         last.refusal().orElse(Refusal.of(RefusalCode.CANCELLED, "the restore was cancelled")));
   }

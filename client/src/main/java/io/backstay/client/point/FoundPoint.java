@@ -5,7 +5,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 
 /**

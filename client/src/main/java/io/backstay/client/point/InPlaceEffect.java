@@ -15,7 +15,7 @@ import io.backstay.wire.ConnectedClients;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

@@ -19,9 +19,9 @@ import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -141,7 +141,7 @@ public final class PointClient {
   }
 
   /** Which point would replace the content of the volume, and what would be lost. */
-  public InPlaceEffect previewRestore(RestoreSource.Input input)
+  public InPlaceEffect previewRestore(RestoreSourceWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     return previewRestore(input, Optional.empty());
   }
@@ -151,7 +151,7 @@ public final class PointClient {
    *
    * @param remounted a mount of the volume that is no obstacle, because the caller will unmount it
    */
-  public InPlaceEffect previewRestore(RestoreSource.Input input, Optional<String> remounted)
+  public InPlaceEffect previewRestore(RestoreSourceWorkflow.Input input, Optional<String> remounted)
       throws RefusedException, IOException, InterruptedException {
     WhichPoint which = new WhichPoint(input.gid(), input.at(), input.label(), input.maxGap());
     return InPlaceEffect.of(

@@ -3,7 +3,7 @@ package io.backstay.client.recovery;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
-import io.backstay.workflow.Recover;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -17,12 +17,12 @@ final class ApprovalSender implements AutoCloseable {
 
   /** The calls that an approval takes: see {@link RecoveryClient}. */
   interface Calls {
-    Optional<Recover.Question> question(String volume) throws RefusedException, IOException;
+    Optional<RecoverWorkflow.Question> question(String volume) throws RefusedException, IOException;
 
-    void answer(Recover.Question question)
+    void answer(RecoverWorkflow.Question question)
         throws RefusedException, IOException, InterruptedException;
 
-    void grant(Recover.Question question)
+    void grant(RecoverWorkflow.Question question)
         throws RefusedException, IOException, InterruptedException;
   }
 
@@ -32,14 +32,14 @@ final class ApprovalSender implements AutoCloseable {
    * By volume, the answered questions whose run may still need its grant. Recoveries do not ask
    * them again.
    */
-  private final Map<String, Recover.Question> ungranted = new HashMap<>();
+  private final Map<String, RecoverWorkflow.Question> ungranted = new HashMap<>();
 
   private final PeriodicTask task;
 
   /**
    * @param agreed for each volume, the questions to approve
    */
-  ApprovalSender(Time time, Calls calls, Map<String, Predicate<Recover.Question>> agreed) {
+  ApprovalSender(Time time, Calls calls, Map<String, Predicate<RecoverWorkflow.Question>> agreed) {
     this.calls = calls;
     PeriodicTask.Body round =
         () -> {
@@ -49,10 +49,10 @@ final class ApprovalSender implements AutoCloseable {
   }
 
   /** Questions that the operator has not approved in advance are left for a person to answer. */
-  private void approve(String volume, Predicate<Recover.Question> isAgreed)
+  private void approve(String volume, Predicate<RecoverWorkflow.Question> isAgreed)
       throws InterruptedException {
     try {
-      Optional<Recover.Question> asked = calls.question(volume);
+      Optional<RecoverWorkflow.Question> asked = calls.question(volume);
       if (asked.isPresent()) ungranted.remove(volume);
       if (asked.filter(isAgreed).isPresent()) {
         // Noted first, because the answer may arrive although its call fails.

@@ -14,11 +14,11 @@ import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.Recoveries;
 import io.backstay.worker.Runs;
-import io.backstay.workflow.Recover;
-import io.backstay.workflow.RecoverRaft;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,7 +45,7 @@ public final class RecoveryClient {
   }
 
   /** The pending question of a volume's recovery; empty if there is none. */
-  public Optional<Recover.Question> question(String volume)
+  public Optional<RecoverWorkflow.Question> question(String volume)
       throws RefusedException, UnreachableException {
     return recoveries().question(volume);
   }
@@ -55,12 +55,12 @@ public final class RecoveryClient {
    *
    * @param steps receives the description of each step that the run reaches
    */
-  public Optional<Recover.Question> awaitQuestion(
+  public Optional<RecoverWorkflow.Question> awaitQuestion(
       RunHandle<?> run, String volume, Consumer<String> steps)
       throws RefusedException, UnreachableException {
     String step = "";
     while (!run.endsWithin(Duration.ofSeconds(1))) {
-      Optional<Recover.Question> question = question(volume);
+      Optional<RecoverWorkflow.Question> question = question(volume);
       if (question.isPresent()) return question;
       String now = connection.runs().status(run.key()).map(RunStatus::step).orElse(step);
       if (!now.equals(step)) steps.accept(now);
@@ -70,7 +70,8 @@ public final class RecoveryClient {
   }
 
   /** Rejects the data loss that the question describes, which stops the recovery. */
-  public Answered refuse(Recover.Question question) throws RefusedException, UnreachableException {
+  public Answered refuse(RecoverWorkflow.Question question)
+      throws RefusedException, UnreachableException {
     recoveries().refuse(question);
     return new Answered(question.volume(), false);
   }
@@ -80,23 +81,23 @@ public final class RecoveryClient {
    *
    * @param agreed for each volume, the questions that the operator has approved in advance
    */
-  public AutoCloseable approveWhenAsked(Map<String, Predicate<Recover.Question>> agreed) {
+  public AutoCloseable approveWhenAsked(Map<String, Predicate<RecoverWorkflow.Question>> agreed) {
     var calls =
         new ApprovalSender.Calls() {
           @Override
-          public Optional<Recover.Question> question(String volume)
+          public Optional<RecoverWorkflow.Question> question(String volume)
               throws RefusedException, IOException {
             return RecoveryClient.this.question(volume);
           }
 
           @Override
-          public void answer(Recover.Question question)
+          public void answer(RecoverWorkflow.Question question)
               throws RefusedException, IOException, InterruptedException {
             accept(question);
           }
 
           @Override
-          public void grant(Recover.Question question)
+          public void grant(RecoverWorkflow.Question question)
               throws RefusedException, IOException, InterruptedException {
             approveRestore(question);
           }
@@ -107,7 +108,7 @@ public final class RecoveryClient {
   /**
    * @throws RefusedException {@code not-found} if no recovery of the volume has a pending question
    */
-  public Recover.Question asked(String volume) throws RefusedException, IOException {
+  public RecoverWorkflow.Question asked(String volume) throws RefusedException, IOException {
     return recoveries()
         .question(volume)
         .orElseThrow(() ->
@@ -122,21 +123,21 @@ public final class RecoveryClient {
    * Approves the question. Accepting the loss of the newest writes requires a direct operator
    * command; a run that replaces data requires a grant (rule U3).
    */
-  public Answered approve(Recover.Question question)
+  public Answered approve(RecoverWorkflow.Question question)
       throws RefusedException, IOException, InterruptedException {
     accept(question);
     approveRestore(question);
     return new Answered(question.volume(), true);
   }
 
-  private void accept(Recover.Question question)
+  private void accept(RecoverWorkflow.Question question)
       throws RefusedException, IOException, InterruptedException {
     String volume = question.volume();
     if (question.run().isEmpty()) {
       Servers servers = connection.servers();
       String storage = VolumeRecords.find(servers, volume).storage();
       servers.tell(storage, new Command.AcceptLoss(volume));
-    } else if (question.run().equals(RecoverRaft.class.getSimpleName())) {
+    } else if (question.run().equals(RecoverRaftWorkflow.TYPE)) {
       Optional<Runs.Open> run = recoveries().run(volume);
       GrantScope exchange = new GrantScope(DqliteExchange.GRANT, question.id(), Optional.empty());
       if (run.isPresent())
@@ -149,9 +150,9 @@ public final class RecoveryClient {
    * Approves the separate restore run, if any, which starts only if the question's facts still
    * hold.
    */
-  private void approveRestore(Recover.Question question)
+  private void approveRestore(RecoverWorkflow.Question question)
       throws RefusedException, IOException, InterruptedException {
-    if (!question.run().equals(RestoreSource.class.getSimpleName())) return;
+    if (!question.run().equals(RestoreSourceWorkflow.TYPE)) return;
     String volume = question.volume();
     String restore = "recover/%s/%s".formatted(volume, question.run());
     for (int look = 0; look < LOOKS_MAX; look++) {
@@ -182,8 +183,8 @@ public final class RecoveryClient {
           open.row().volume().orElse(""),
           open.row().run().workflowId(),
           open.row().started(),
-          open.question().map(Recover.Question::finding),
-          open.question().map(Recover.Question::loses));
+          open.question().map(RecoverWorkflow.Question::finding),
+          open.question().map(RecoverWorkflow.Question::loses));
     }
   }
 
@@ -197,7 +198,7 @@ public final class RecoveryClient {
      * @param steps the equivalent commands
      */
     public static ServersRepaired by(List<String> steps) {
-      return new ServersRepaired(Recover.class.getSimpleName(), steps, List.of(), List.of());
+      return new ServersRepaired(RecoverWorkflow.TYPE, steps, List.of(), List.of());
     }
   }
 }

@@ -13,9 +13,9 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;
 import io.backstay.worker.Runs;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.RestoreMachine;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.vm.RestoreMachineWorkflow;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
@@ -70,12 +70,12 @@ public final class Approval {
   /** Grants permission to this run only. */
   public void give(Runs.Open run, RunInput<?> input)
       throws RefusedException, IOException, InterruptedException {
-    if (input instanceof ChangeDisk.Input disk) {
+    if (input instanceof ChangeDiskWorkflow.Input disk) {
       var scope = new GrantScope(disk.work().command(), disk.path(), Optional.of(disk.archive()));
       give(run, disk.volume(), Optional.empty(), scope);
       return;
     }
-    if (input instanceof RestoreMachine.Input(MachineOrder order, String _)) {
+    if (input instanceof RestoreMachineWorkflow.Input(MachineOrder order, String _)) {
       var scope =
           new GrantScope(MachineOrder.GRANT, Cbor.hash(order), Optional.of(order.storage()));
       give(run, order.volume(), Optional.empty(), scope);

@@ -8,18 +8,18 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.RestoreInPlace;
 import io.backstay.model.Work;
 import io.backstay.policy.BucketChoice;
-import io.backstay.policy.RestorePlan;
 import io.backstay.wire.CatalogView;
-import io.backstay.workflow.Apply;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.DeletePoint;
-import io.backstay.workflow.Merge;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RestoreSource;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.SetRetention;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestorePlan;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.retention.ApplyWorkflow;
+import io.backstay.workflow.retention.DeletePointWorkflow;
+import io.backstay.workflow.retention.MergeWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.util.Optional;
 
 /**
@@ -32,29 +32,30 @@ public record GrantScope(String command, String target, Optional<String> server)
   static GrantScope of(RunInput<?> input, ProtectionRecord record, CatalogView group)
       throws RefusedException {
     return switch (input) {
-      case ClearVolume.Input clear -> {
+      case ClearVolumeWorkflow.Input clear -> {
         boolean deletesData = Boolean.TRUE.equals(clear.deleteData());
         // No archive may accept the grant of a volume that keeps its points.
         Optional<String> server =
             Optional.ofNullable(clear.keepPoints()).map(_ -> record.storage());
         yield new GrantScope("clear-volume", Work.ClearVolume.target(deletesData), server);
       }
-      case ChangeStandby.Input change ->
+      case ChangeStandbyWorkflow.Input change ->
           new GrantScope(
               "clear-volume", Work.ClearVolume.target(false), Optional.of(change.storage()));
-      case DeletePoint.Input delete ->
+      case DeletePointWorkflow.Input delete ->
           new GrantScope("delete-point", delete.gid().toString(), at(null, record));
-      case Apply.Input apply -> new GrantScope("apply", gid(apply), at(apply.archive(), record));
-      case Merge.Input merge ->
+      case ApplyWorkflow.Input apply ->
+          new GrantScope("apply", gid(apply), at(apply.archive(), record));
+      case MergeWorkflow.Input merge ->
           new GrantScope("merge", merge.target(), at(merge.archive(), record));
-      case SetRetention.Input set -> {
+      case SetRetentionWorkflow.Input set -> {
         yield BucketChoice.mayBeBucket(group, set.archive())
             ? new GrantScope("retain", set.inBucket(set.archive()).target(), Optional.empty())
             : new GrantScope("retain", set.atArchive().target(), at(set.archive(), record));
       }
-      case RestoreSource.Input _ ->
+      case RestoreSourceWorkflow.Input _ ->
           new GrantScope(RestoreInPlace.COMMAND, "", Optional.of(record.storage()));
-      case Restore.Input restore ->
+      case RestoreWorkflow.Input restore ->
           new GrantScope(
               "restore", target(group, Place.parse("target", restore.to())), Optional.empty());
       default -> throw new IllegalArgumentException(input.summary() + " destroys nothing");
@@ -71,7 +72,7 @@ public record GrantScope(String command, String target, Optional<String> server)
   }
 
   /** The run must use exactly this point; a lookup by time or label might find a different one. */
-  private static String gid(Apply.Input apply) throws RefusedException {
+  private static String gid(ApplyWorkflow.Input apply) throws RefusedException {
     if (apply.gid() != null) return apply.gid().toString();
     throw new RefusedException(
         Refusal.of(

@@ -5,14 +5,14 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ChangeStandby;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.RecoverRaft;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -29,7 +29,7 @@ import java.util.stream.Stream;
 record NamedPaths(Optional<String> server, List<Place> paths) {
   static NamedPaths in(RunInput<?> input) {
     return switch (input) {
-      case AddVolume.Input add -> {
+      case AddVolumeWorkflow.Input add -> {
         Optional<Place> device =
             Optional.ofNullable(add.device()).map(text -> Place.parse("device", text));
         Stream<Place> log =
@@ -37,13 +37,13 @@ record NamedPaths(Optional<String> server, List<Place> paths) {
         yield new NamedPaths(
             Optional.ofNullable(add.storage()), Stream.concat(device.stream(), log).toList());
       }
-      case ChangeStandby.Input change -> of(change.storage(), change.device());
-      case SetVolume.Input set -> of(null, set.device());
+      case ChangeStandbyWorkflow.Input change -> of(change.storage(), change.device());
+      case SetVolumeWorkflow.Input set -> of(null, set.device());
       // Any other restore needs no permission here: its input carries the operator's signature.
-      case Restore.Input restore when !restore.overwrite() && restore.grant() == null ->
+      case RestoreWorkflow.Input restore when !restore.overwrite() && restore.grant() == null ->
           of(null, restore.to());
-      case Replicate.Input replicate -> of(replicate.to(), replicate.seed());
-      case RecoverRaft.Input recover ->
+      case ReplicateWorkflow.Input replicate -> of(replicate.to(), replicate.seed());
+      case RecoverRaftWorkflow.Input recover ->
           new NamedPaths(
               Optional.empty(),
               recover.wanted().stream().map(one -> new Place(one.node(), one.path())).toList());

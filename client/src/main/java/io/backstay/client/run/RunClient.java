@@ -24,12 +24,12 @@ import io.backstay.worker.RunKey;
 import io.backstay.worker.RunRow;
 import io.backstay.worker.Runs;
 import io.backstay.worker.Started;
-import io.backstay.workflow.Grants;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
-import io.backstay.workflow.RunStatus;
 import io.backstay.workflow.RunType;
+import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -72,7 +72,7 @@ public final class RunClient {
    */
   public <R> RunHandle<R> start(RunInput<R> input)
       throws RefusedException, IOException, InterruptedException {
-    RunInput<?> signed = input instanceof Restore.Input restore ? signed(restore) : input;
+    RunInput<?> signed = input instanceof RestoreWorkflow.Input restore ? signed(restore) : input;
     approval.permitPaths(signed);
     Started started = awaitTemporal().start(signed);
     if (started.how() == Started.How.STARTED) keep(started.run());
@@ -119,13 +119,13 @@ public final class RunClient {
   }
 
   /** Signs the input, so that the restore can create its file without consulting the catalog. */
-  private Restore.Input signed(Restore.Input input)
+  private RestoreWorkflow.Input signed(RestoreWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     if (input.overwrite() || input.grant() != null) return input;
     String path =
         GrantScope.target(connection.servers().catalog(), Place.parse("target", input.to()));
     String grant = Grants.encode(approval.sign(input.volume(), List.of(path)));
-    return new Restore.Input(
+    return new RestoreWorkflow.Input(
         input.volume(),
         input.gid(),
         input.at(),

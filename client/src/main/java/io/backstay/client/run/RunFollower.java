@@ -18,7 +18,7 @@ import io.backstay.worker.RunDescription;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
 import io.backstay.worker.Started;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -8,7 +8,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.Outcome;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Started;
-import io.backstay.workflow.Restore;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -85,7 +85,7 @@ public final class RunHandle<R> {
 
   /** Explains which data remains on disk after a run is cancelled. */
   public static String left(String workflowId) {
-    return Restore.Input.target(workflowId)
+    return RestoreWorkflow.Input.target(workflowId)
         .map(
             "the data written so far remains in %1$s.partial, or in %1$s if that target already existed; repeat the command to resume"
                 ::formatted)

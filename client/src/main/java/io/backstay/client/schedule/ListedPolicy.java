@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
-import io.backstay.workflow.SharedRetentions;
+import io.backstay.workflow.retention.SharedRetentions;
 import java.util.List;
 import java.util.Optional;
 

@@ -10,7 +10,7 @@ import io.backstay.worker.Outcome;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
 import io.backstay.worker.TemporalSchedules.Found;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -85,7 +85,7 @@ public record ListedSchedule(
     return runs.await(run, Duration.ofMillis(1))
         .map(outcome ->
             switch (outcome) {
-              case Outcome.Completed done -> completed(done.as(ForEachVolume.Result.class));
+              case Outcome.Completed done -> completed(done.as(ForEachVolumeWorkflow.Result.class));
               case Outcome.Failed failed ->
                   "%s: %s".formatted(failed.refusal().message(), failed.refusal().found());
               case Outcome.Cancelled _ -> "cancelled";
@@ -94,7 +94,7 @@ public record ListedSchedule(
         .orElse("running");
   }
 
-  private static String completed(ForEachVolume.Result result) {
+  private static String completed(ForEachVolumeWorkflow.Result result) {
     return result.skipped().isEmpty()
         ? "completed"
         : "completed; skipped these busy volumes: " + Names.some(result.skipped());

@@ -7,7 +7,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SharedRetention;
-import io.backstay.workflow.Grants;
+import io.backstay.workflow.core.Grants;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

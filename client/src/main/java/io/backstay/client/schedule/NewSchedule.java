@@ -2,7 +2,7 @@ package io.backstay.client.schedule;
 
 import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord.When;
-import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -31,7 +31,7 @@ public record NewSchedule(
             .allMatch(one -> one.strip().startsWith(Names.MACHINE) || one.strip().equals("*")))
       throw new IllegalArgumentException(
           "drill-vm needs whole virtual machines, such as --volumes vm:web or --volumes 'vm:*'");
-    with = new ForEachVolume.Input(volumes, kind.workflow, with).with();
+    with = new ForEachVolumeWorkflow.Input(volumes, kind.workflow, with).with();
   }
 
   /**

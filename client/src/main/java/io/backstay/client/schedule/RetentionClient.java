@@ -23,9 +23,9 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
-import io.backstay.workflow.Retain;
-import io.backstay.workflow.SetRetention;
-import io.backstay.workflow.SharedRetentions;
+import io.backstay.workflow.retention.RetainWorkflow;
+import io.backstay.workflow.retention.SetRetentionWorkflow;
+import io.backstay.workflow.retention.SharedRetentions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -109,18 +109,20 @@ public final class RetentionClient {
   }
 
   /** Removes the points that the current policy does not keep. */
-  public RunHandle<Retain.Result> apply(String volume, String archive)
+  public RunHandle<RetainWorkflow.Result> apply(String volume, String archive)
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = VolumeRecords.find(servers, volume);
     Optional<String> shared =
         SharedRetentions.grant(
             new CatalogSchedules(servers).all(), record, archive(record, archive));
-    return new RunClient(connection).start(new Retain.Input(volume, archive, shared.orElse(null)));
+    return new RunClient(connection)
+        .start(new RetainWorkflow.Input(volume, archive, shared.orElse(null)));
   }
 
   /** A policy that the archive has stored. In JSON, both parts are flattened into one object. */
   public record Stored(
-      @JsonUnwrapped Completed<SetRetention.Result> run, @JsonUnwrapped RetentionOutcome outcome) {}
+      @JsonUnwrapped Completed<SetRetentionWorkflow.Result> run,
+      @JsonUnwrapped RetentionOutcome outcome) {}
 
   /**
    * Stores a policy, and makes sure that a schedule applies it every day.
@@ -147,7 +149,7 @@ public final class RetentionClient {
     var run =
         follower.follow(
             new RunClient(connection)
-                .start(new SetRetention.Input(volume, at, policy.orElse(null))));
+                .start(new SetRetentionWorkflow.Input(volume, at, policy.orElse(null))));
     RetentionSurvey survey = RetentionSurvey.of(servers, connection.time(), List.of(record));
     return new Stored(
         run, RetentionOutcome.of(survey, record, at, preview, connection.time().now()));

@@ -15,7 +15,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogSchedules;
 import io.backstay.worker.Runs;
 import io.backstay.worker.Schedules;
-import io.backstay.workflow.Grants;
+import io.backstay.workflow.core.Grants;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -16,8 +16,8 @@ import io.backstay.wire.PoolCommand;
 import io.backstay.wire.PoolFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.CheckObjects;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,9 +69,9 @@ public final class PoolClient {
   }
 
   /** Adds an initialized disk. The run lasts until the missing shards are rebuilt. */
-  public RunHandle<ChangeDisk.Result> add(String archive, String path)
+  public RunHandle<ChangeDiskWorkflow.Result> add(String archive, String path)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.ADD, path, false, false));
+    return start(new ChangeDiskWorkflow.Input(archive, PoolWork.Change.ADD, path, false, false));
   }
 
   /**
@@ -80,16 +80,17 @@ public final class PoolClient {
    *
    * @param acceptLoss whether to go ahead although files become unreadable
    */
-  public RunHandle<ChangeDisk.Result> fail(
+  public RunHandle<ChangeDiskWorkflow.Result> fail(
       String archive, String path, boolean acceptLoss, boolean healthy)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.FAIL, path, acceptLoss, healthy));
+    return start(
+        new ChangeDiskWorkflow.Input(archive, PoolWork.Change.FAIL, path, acceptLoss, healthy));
   }
 
   /** Moves a disk's shards to the other disks, after which it leaves the pool. */
-  public RunHandle<ChangeDisk.Result> drain(String archive, String path)
+  public RunHandle<ChangeDiskWorkflow.Result> drain(String archive, String path)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.DRAIN, path, false, false));
+    return start(new ChangeDiskWorkflow.Input(archive, PoolWork.Change.DRAIN, path, false, false));
   }
 
   /** Makes the pool repair at full speed, without waiting for missing disks. Returns at once. */
@@ -114,7 +115,7 @@ public final class PoolClient {
   }
 
   /** Verifies or repairs a file, or all files of a volume. */
-  public RunHandle<CheckObjects.Result> check(CheckObjects.Input input)
+  public RunHandle<CheckObjectsWorkflow.Result> check(CheckObjectsWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     requireAvailable(input.archive());
     return new RunClient(connection).start(input);
@@ -135,7 +136,7 @@ public final class PoolClient {
             .next("backstay disk status " + archive));
   }
 
-  private RunHandle<ChangeDisk.Result> start(ChangeDisk.Input input)
+  private RunHandle<ChangeDiskWorkflow.Result> start(ChangeDiskWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     facts(input.archive());
     return new RunClient(connection).start(input);

@@ -18,7 +18,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.DrainPreview;
-import io.backstay.workflow.Drain;
+import io.backstay.workflow.placement.DrainWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -136,7 +136,7 @@ public final class ServerClient {
   }
 
   /** For each volume that depends on the server, the first step that a drain would take. */
-  public List<DrainPreview> previewDrain(Drain.Input input)
+  public List<DrainPreview> previewDrain(DrainWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     return DrainPreview.of(servers, connection.time(), input);
   }

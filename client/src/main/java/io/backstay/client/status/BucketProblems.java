@@ -3,14 +3,14 @@ package io.backstay.client.status;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.recovery.Way;
 import io.backstay.wire.BucketFacts;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.Replicate;
+import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -167,7 +167,7 @@ record BucketProblems(String bucket, SortedMap<String, BucketFacts> byArchive, I
             ? Remedy.harmless(
                 Way.REPLICATE,
                 new Step.Run(
-                    new Replicate.Input(
+                    new ReplicateWorkflow.Input(
                         record.volume(), bucket, record.unlessPrimary(archive), null, null)))
             : Remedy.byHand(
                 "find out what removes or changes objects in the bucket. No damage is known in newer points. The finding ends when the damaged points expire");

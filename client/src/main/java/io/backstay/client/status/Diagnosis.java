@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
-import io.backstay.recovery.Way;
+import io.backstay.diagnosis.Way;
 import io.backstay.wire.PoolFacts;
 import java.nio.file.Path;
 import java.time.Instant;

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param kind what is affected and how, such as {@code archive-away}
  * @param volume empty if the problem affects a whole server
  * @param since when the server last responded
- * @param way the kind of remedy, see {@link io.backstay.recovery.Way}
+ * @param way the kind of remedy, see {@link io.backstay.diagnosis.Way}
  * @param needsApproval whether an operator must accept data loss
  * @param first what the operator must do or consider first
  * @param next the command to run; empty if no command helps

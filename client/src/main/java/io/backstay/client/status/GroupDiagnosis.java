@@ -1,13 +1,13 @@
 package io.backstay.client.status;
 
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.UnknownVolume;
 import io.backstay.diagnosis.VolumeDiagnosis;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Signed;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;

@@ -12,7 +12,7 @@ import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.MachineDrill;
+import io.backstay.workflow.vm.MachineDrillWorkflow;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -192,7 +192,7 @@ record MachineProblems(
   /** A drill that is refused before the VM starts leaves no outcome. */
   private Optional<String> overdue(String volume, MachineFacts machine) {
     return schedules.stream()
-        .filter(one -> !one.paused() && one.run().equals(MachineDrill.class.getSimpleName()))
+        .filter(one -> !one.paused() && one.run().equals(MachineDrillWorkflow.TYPE))
         .filter(one -> Names.matching(one.volumes()).matcher(volume).matches())
         .filter(one -> {
           Instant last =

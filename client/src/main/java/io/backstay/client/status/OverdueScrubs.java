@@ -6,7 +6,7 @@ import io.backstay.diagnosis.Step;
 import io.backstay.model.Names;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ScrubFacts;
-import io.backstay.workflow.VerifyAll;
+import io.backstay.workflow.verification.VerifyAllWorkflow;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,6 +43,6 @@ final class OverdueScrubs {
         Remedy.byHand(
             "if %s was stopped, its scrub catches up by itself; otherwise see its log, and scrub now"
                 .formatted(archive),
-            new Step.Run(new VerifyAll.Input(null, archive))));
+            new Step.Run(new VerifyAllWorkflow.Input(null, archive))));
   }
 }

@@ -7,14 +7,14 @@ import io.backstay.client.status.StatusReport.Volume;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.recovery.Way;
 import io.backstay.seam.Devices;
 import io.backstay.wire.CatalogView;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.HashBackup;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -183,8 +183,8 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
     boolean isMissing = volume.newestRestorable().isEmpty();
     RunInput<?> backup =
         isMissing
-            ? new FullBackup.Input(volume.name(), null, null)
-            : new HashBackup.Input(volume.name(), null, null);
+            ? new FullBackupWorkflow.Input(volume.name(), null, null)
+            : new HashBackupWorkflow.Input(volume.name(), null, null);
     String command = Remedy.harmless(Way.BY_HAND, new Step.Run(backup)).command(directory(first()));
     String kind = isMissing ? "no-point" : "point-old";
     return Health.about(volume, Health.AgesMax.DEFAULT).stream()

@@ -1,6 +1,6 @@
 package io.backstay.client.status;
 
-import io.backstay.recovery.Evidence;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.util.ArrayList;

@@ -1,19 +1,19 @@
 package io.backstay.client.status;
 
 import io.backstay.chain.Diff;
+import io.backstay.diagnosis.Copy;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
 import io.backstay.model.Names;
 import io.backstay.model.PoolNames;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.recovery.Copy;
-import io.backstay.recovery.Way;
 import io.backstay.wire.PoolFacts;
-import io.backstay.workflow.FullBackup;
-import io.backstay.workflow.Heal;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -156,9 +156,9 @@ record PoolProblems(List<ServerPool> pools, UnaryOperator<Problem> typed) {
         ? Remedy.byHand(
             "no other archive has this data. Make a full backup, so that new points do not need it. The finding lasts until the damaged points are deleted",
             new Step.Run(
-                new FullBackup.Input(record.volume(), null, record.unlessPrimary(archive))))
+                new FullBackupWorkflow.Input(record.volume(), null, record.unlessPrimary(archive))))
         : Remedy.harmless(
-            Way.REPLICATE, new Step.Run(new Heal.Input(record.volume(), archive, null)));
+            Way.REPLICATE, new Step.Run(new HealWorkflow.Input(record.volume(), archive, null)));
   }
 
   /** Lost files that the archive only counts, and those of no current volume. */

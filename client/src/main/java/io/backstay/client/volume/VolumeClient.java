@@ -21,17 +21,17 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.VolumeSettings;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command.Kick;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.AddVolume;
-import io.backstay.workflow.ClearVolume;
-import io.backstay.workflow.Place;
-import io.backstay.workflow.Undelete;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.UndeleteWorkflow;
+import io.backstay.workflow.volume.VolumeSettings;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -110,11 +110,12 @@ public final class VolumeClient {
    *
    * @param added called for each volume as soon as it is added
    */
-  public Added addAll(List<AddVolume.Input> inputs, Consumer<AddVolume.Result> added)
+  public Added addAll(
+      List<AddVolumeWorkflow.Input> inputs, Consumer<AddVolumeWorkflow.Result> added)
       throws IOException, InterruptedException {
     Added result = new Added(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
     Deque<Adding> running = new ArrayDeque<>();
-    for (AddVolume.Input input : inputs) {
+    for (AddVolumeWorkflow.Input input : inputs) {
       if (running.size() == ADDED_AT_ONCE) finish(running.poll(), added, result);
       try {
         running.add(new Adding(input, runs.start(input)));
@@ -126,9 +127,9 @@ public final class VolumeClient {
     return result;
   }
 
-  private record Adding(AddVolume.Input input, RunHandle<AddVolume.Result> run) {}
+  private record Adding(AddVolumeWorkflow.Input input, RunHandle<AddVolumeWorkflow.Result> run) {}
 
-  private void finish(Adding one, Consumer<AddVolume.Result> added, Added result)
+  private void finish(Adding one, Consumer<AddVolumeWorkflow.Result> added, Added result)
       throws IOException, InterruptedException {
     try {
       result.added.add(one.run.await());
@@ -144,7 +145,7 @@ public final class VolumeClient {
    * Compares more than the name, because a different volume may have the same name, and even the
    * same path on another host.
    */
-  private static boolean isThere(AddVolume.Input input, CatalogView view) {
+  private static boolean isThere(AddVolumeWorkflow.Input input, CatalogView view) {
     ProtectionRecord record = view.volumes().get(input.volume());
     if (record == null || record.kind() != input.kind()) return false;
     if (input.storage() != null && !input.storage().equals(record.storage())) return false;
@@ -161,7 +162,7 @@ public final class VolumeClient {
   }
 
   /** What a run with this input would delete, and what would be kept. */
-  public ClearEffect previewClear(ClearVolume.Input input)
+  public ClearEffect previewClear(ClearVolumeWorkflow.Input input)
       throws RefusedException, IOException, InterruptedException {
     return ClearEffect.of(servers, input.volume(), Boolean.TRUE.equals(input.deleteData()));
   }
@@ -171,9 +172,9 @@ public final class VolumeClient {
    *
    * @param name name of the volume or of one of its cleared copies, such as vol0~2026-12-23
    */
-  public RunHandle<Undelete.Result> undelete(String name)
+  public RunHandle<UndeleteWorkflow.Result> undelete(String name)
       throws RefusedException, IOException, InterruptedException {
-    Undelete.Input input = Undelete.Input.of(name);
+    UndeleteWorkflow.Input input = UndeleteWorkflow.Input.of(name);
     // If there is no such volume, the run reports the error.
     Optional<Recoverable> wanted = Recoverable.volume(status.withVolumes().deleted(), name);
     if (wanted.isPresent())
@@ -248,7 +249,9 @@ public final class VolumeClient {
    * @param existing volumes that the group already had, with the same kind and device
    */
   public record Added(
-      List<Completed<AddVolume.Result>> added, List<String> existing, List<Failed> failed) {}
+      List<Completed<AddVolumeWorkflow.Result>> added,
+      List<String> existing,
+      List<Failed> failed) {}
 
   /** A volume that could not be added. */
   public record Failed(String volume, Failure error) {}

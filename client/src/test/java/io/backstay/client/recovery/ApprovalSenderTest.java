@@ -3,7 +3,7 @@ package io.backstay.client.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.QuickTime;
-import io.backstay.workflow.Recover;
+import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
@@ -14,8 +14,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** An approval takes two calls, and the recovery no longer asks after the first (rule P10). */
 class ApprovalSenderTest {
-  private static final Recover.Question QUESTION =
-      new Recover.Question("q", "v", "lost", "writes", "RestoreSource", Map.of());
+  private static final RecoverWorkflow.Question QUESTION =
+      new RecoverWorkflow.Question("q", "v", "lost", "writes", "RestoreSource", Map.of());
 
   @ParameterizedTest
   @ValueSource(strings = {"answer", "grant"})
@@ -27,18 +27,18 @@ class ApprovalSenderTest {
           private boolean hasFailed;
 
           @Override
-          public Optional<Recover.Question> question(String volume) {
+          public Optional<RecoverWorkflow.Question> question(String volume) {
             return isAnswered ? Optional.empty() : Optional.of(QUESTION);
           }
 
           @Override
-          public void answer(Recover.Question question) throws IOException {
+          public void answer(RecoverWorkflow.Question question) throws IOException {
             isAnswered = true;
             failOnce("answer");
           }
 
           @Override
-          public void grant(Recover.Question question) throws IOException {
+          public void grant(RecoverWorkflow.Question question) throws IOException {
             failOnce("grant");
             granted.countDown();
           }

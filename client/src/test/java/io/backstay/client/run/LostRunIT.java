@@ -18,7 +18,7 @@ import io.backstay.worker.Runs;
 import io.backstay.worker.Started;
 import io.backstay.worker.TemporalAccess;
 import io.backstay.worker.WorkerSettings;
-import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.testserver.TestServer;
 import java.io.IOException;
@@ -32,7 +32,8 @@ import org.junit.jupiter.api.Timeout;
 /** What a command sees of a run that Temporal has lost (rule C1). */
 @Timeout(120)
 class LostRunIT {
-  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final FullBackupWorkflow.Input INPUT =
+      new FullBackupWorkflow.Input("vol0", null, null);
   private static final String EMPTY = "empty";
 
   private final QuickTime time = new QuickTime();
@@ -85,8 +86,8 @@ class LostRunIT {
     temporal.close();
   }
 
-  private RunHandle<FullBackup.Result> waiting() {
-    return new RunHandle<>(connection, lost, FullBackup.Result.class);
+  private RunHandle<FullBackupWorkflow.Result> waiting() {
+    return new RunHandle<>(connection, lost, FullBackupWorkflow.Result.class);
   }
 
   @Test

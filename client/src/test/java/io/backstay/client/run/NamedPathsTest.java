@@ -8,10 +8,10 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
-import io.backstay.workflow.RecoverRaft;
-import io.backstay.workflow.Replicate;
-import io.backstay.workflow.Restore;
-import io.backstay.workflow.RunInput;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,8 +35,8 @@ class NamedPathsTest {
     return NamedPaths.in(input).places(input.volume(), GROUP);
   }
 
-  private static Restore.Input restore(String to, boolean overwrite) {
-    return new Restore.Input("vol0", null, null, null, null, to, overwrite, null, null);
+  private static RestoreWorkflow.Input restore(String to, boolean overwrite) {
+    return new RestoreWorkflow.Input("vol0", null, null, null, null, to, overwrite, null, null);
   }
 
   @Test
@@ -47,14 +47,14 @@ class NamedPathsTest {
 
   @Test
   void aSeedIsOnTheReplicasHost() {
-    var input = new Replicate.Input("vol0", "a1", null, null, null, "/mnt/disk.img", null);
+    var input = new ReplicateWorkflow.Input("vol0", "a1", null, null, null, "/mnt/disk.img", null);
     assertThat(places(input)).containsExactly("n1:/mnt/disk.img");
-    assertThat(places(new Replicate.Input("vol0", "a1", null, null, null))).isEmpty();
+    assertThat(places(new ReplicateWorkflow.Input("vol0", "a1", null, null, null))).isEmpty();
   }
 
   @Test
   void eachNodeOfAClusterHasItsOwnHost() {
-    var input = new RecoverRaft.Input("lxd", List.of("10.0.0.1:8443=n0:/lxd", "n1:/lxd"));
+    var input = new RecoverRaftWorkflow.Input("lxd", List.of("10.0.0.1:8443=n0:/lxd", "n1:/lxd"));
     assertThat(places(input)).containsExactly("n0:/lxd", "n1:/lxd");
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.client.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunStatus;
 import java.util.Optional;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

@@ -15,7 +15,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.RunDescription;
-import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.core.RunStatus;
 import io.temporal.failure.ApplicationFailure;
 import java.io.IOException;
 import java.time.Instant;

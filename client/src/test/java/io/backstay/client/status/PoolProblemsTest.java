@@ -7,14 +7,14 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
 import io.backstay.model.PoolScheme;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.recovery.Way;
 import io.backstay.wire.PoolFacts;
 import io.backstay.wire.PoolFacts.DiskState;
 import io.backstay.wire.PoolFacts.State;
-import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.backup.FullBackupWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -199,7 +199,10 @@ class PoolProblemsTest {
   @Test
   void damageThatTheArchiveAlsoReportsIsOneFinding() {
     Problem damaged =
-        at(Kind.ARCHIVE_DAMAGED, "a0", new Step.Run(new FullBackup.Input("vol0", null, null)));
+        at(
+            Kind.ARCHIVE_DAMAGED,
+            "a0",
+            new Step.Run(new FullBackupWorkflow.Input("vol0", null, null)));
     List<Problem> found =
         problems(pool(State.DEGRADED, "HHHHHH", -1, 0, DIFF)).explain(VOL0, List.of(damaged));
     assertThat(words(found)).isEqualTo("CRITICAL pool-files-lost: backup full vol0");

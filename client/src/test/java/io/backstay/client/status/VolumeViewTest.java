@@ -2,6 +2,8 @@ package io.backstay.client.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
@@ -12,8 +14,6 @@ import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.seam.Inodes;
 import io.backstay.twin.Brief;
 import io.backstay.wire.DiskFacts;

@@ -8,7 +8,7 @@ import io.backstay.gateway.http.Call;
 import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.Access;
 import io.backstay.model.RefusedException;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

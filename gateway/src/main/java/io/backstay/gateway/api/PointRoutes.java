@@ -8,7 +8,7 @@ import io.backstay.gateway.http.Route.Access;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Timeline;
 import io.backstay.wire.Command.ListPoints;
-import io.backstay.workflow.WhichPoint;
+import io.backstay.workflow.core.WhichPoint;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

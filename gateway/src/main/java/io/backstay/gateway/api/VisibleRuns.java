@@ -7,9 +7,9 @@ import io.backstay.client.schedule.ListedSchedule;
 import io.backstay.model.Names;
 import io.backstay.model.Pass;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.ChangeDisk;
-import io.backstay.workflow.CheckObjects;
-import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.pool.ChangeDiskWorkflow;
+import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -26,7 +26,7 @@ record VisibleRuns(Pass pass, Set<String> all) {
    */
   boolean covers(String workflowType, Optional<String> volumes) {
     // These runs name a cluster or an archive instead of a volume.
-    if (Stream.of(RecoverRaft.class, ChangeDisk.class, CheckObjects.class)
+    if (Stream.of(RecoverRaftWorkflow.class, ChangeDiskWorkflow.class, CheckObjectsWorkflow.class)
         .anyMatch(type -> type.getSimpleName().equals(workflowType))) return false;
     return volumes.isPresent()
         && Stream.of(volumes.get().split(",", -1))

@@ -2,6 +2,8 @@ package io.backstay.host.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.diagnosis.Condition;
+import io.backstay.diagnosis.Evidence;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
@@ -13,8 +15,6 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
-import io.backstay.recovery.Condition;
-import io.backstay.recovery.Evidence;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import java.time.Instant;

@@ -20,7 +20,7 @@ import io.backstay.server.ServerConfig;
 import io.backstay.twin.ManualTime;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Peer;
-import io.backstay.workflow.Attributes;
+import io.backstay.workflow.core.Attributes;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,0 +1,42 @@
+package io.backstay.planning;
+
+import static io.backstay.planning.PlanContext.chosen;
+
+import io.backstay.activity.ServerCalls;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.workflow.recovery.HealPlan;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.recovery.RecoveryActivities;
+import io.backstay.workflow.recovery.RecoveryPlan;
+import java.time.Duration;
+
+/** Queries the servers to choose the next step of a recovery. */
+public final class RecoveryActivitiesImpl implements RecoveryActivities {
+  private final PlanContext context;
+  private final ServerCalls calls;
+
+  public RecoveryActivitiesImpl(PlanContext context) {
+    this.context = context;
+    this.calls = context.calls();
+  }
+
+  @Override
+  public RecoveryPlan planRecover(RecoverWorkflow.Input input, boolean hasWaited) {
+    return new RecoveryPlanner(calls).next(context.head(), input.volume(), hasWaited);
+  }
+
+  @Override
+  public Duration awaitRecovery(RecoverWorkflow.Input input, RecoveryPlan plan, Duration atMost) {
+    return new RecoveryWait(context.time(), () -> planRecover(input, false))
+        .whileSame(plan, atMost);
+  }
+
+  @Override
+  public HealPlan planHeal(HealWorkflow.Input input) {
+    ProtectionRecord record = calls.volume(input.volume());
+    String archive = context.archive(record, input.archive());
+    return chosen(
+        () -> HealPlan.choose(context.head(), calls.catalog(), record, archive, input.from()));
+  }
+}

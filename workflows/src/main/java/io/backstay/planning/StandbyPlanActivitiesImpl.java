@@ -1,0 +1,43 @@
+package io.backstay.planning;
+
+import static io.backstay.planning.PlanContext.chosen;
+
+import io.backstay.activity.ServerCalls;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.workflow.backup.FullBackupPlan;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.StandbyPlan;
+import io.backstay.workflow.standby.StandbyPlanActivities;
+import io.backstay.workflow.standby.SwitchTargetPlan;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import java.util.Optional;
+
+/** Queries the servers to choose the changes to a volume's standby and target. */
+public final class StandbyPlanActivitiesImpl implements StandbyPlanActivities {
+  private final PlanContext context;
+  private final ServerCalls calls;
+
+  public StandbyPlanActivitiesImpl(PlanContext context) {
+    this.context = context;
+    this.calls = context.calls();
+  }
+
+  @Override
+  public StandbyPlan planStandby(ChangeStandbyWorkflow.Input input) {
+    return chosen(() -> new StandbyPlanner(calls).standby(context.head(), input));
+  }
+
+  @Override
+  public SwitchTargetPlan planSwitchTarget(
+      SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step) {
+    return chosen(() -> new StandbyPlanner(calls).switchTarget(context.head(), input, step));
+  }
+
+  @Override
+  public FullBackupPlan planSuccessorBackup(SwitchTargetWorkflow.Input input) {
+    ProtectionRecord now = calls.volume(input.volume());
+    ProtectionRecord record = now.storage().equals(input.to()) ? now : now.withTarget(input.to());
+    return chosen(
+        () -> FullBackupPlan.choose(context.head(), calls.catalog(), record, Optional.empty(), 0));
+  }
+}

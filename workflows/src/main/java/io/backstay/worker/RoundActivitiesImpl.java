@@ -1,0 +1,119 @@
+package io.backstay.worker;
+
+import io.backstay.policy.RoundId;
+import io.backstay.policy.Turns;
+import io.backstay.seam.Time;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.RoundActivities;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.temporal.activity.Activity;
+import io.temporal.api.workflow.v1.WorkflowExecutionInfo;
+import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionRequest;
+import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionResponse;
+import io.temporal.client.WorkflowClient;
+import io.temporal.client.WorkflowException;
+import io.temporal.client.WorkflowNotFoundException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Implements {@link RoundActivities} with requests to Temporal. */
+record RoundActivitiesImpl(Time time) implements RoundActivities {
+  private static final Logger LOG = LoggerFactory.getLogger(RoundActivitiesImpl.class);
+
+  /** Earlier rounds to check. A few suffice, because each takes over its predecessor's queue. */
+  private static final int EARLIER_MAX = 3;
+
+  @Override
+  public Takeover takeOver(long startedMillis) {
+    String own = Activity.getExecutionContext().getInfo().getWorkflowId();
+    Optional<String> schedule = new RoundId(own).schedule();
+    List<String> earlier = new ArrayList<>();
+    for (WorkflowExecutionInfo run : open()) {
+      RoundId other = new RoundId(run.getExecution().getWorkflowId());
+      if (other.id().equals(own) || !other.schedule().equals(schedule)) continue;
+      Instant started = RunRows.instant(run.getStartTime());
+      if (!other.isPart() && started.toEpochMilli() > startedMillis)
+        return new Takeover(true, List.of());
+      earlier.add(other.id());
+    }
+    return new Takeover(
+        false,
+        earlier.stream()
+            .limit(EARLIER_MAX)
+            .flatMap(id -> takeQueue(id).stream())
+            .distinct()
+            .toList());
+  }
+
+  private static List<String> takeQueue(String id) {
+    ForEachVolumeWorkflow round = client().newWorkflowStub(ForEachVolumeWorkflow.class, id);
+    try {
+      List<String> queued = round.queued();
+      // Signal only if needed: a round may stay open for weeks, and signals grow its history.
+      if (!queued.isEmpty()) round.handOver();
+      return queued;
+    } catch (WorkflowException e) {
+      // At worst, both rounds start a run for the same volume, one after the other.
+      LOG.info("could not take over from {}: {}", id, e.getMessage());
+      return List.of();
+    }
+  }
+
+  @Override
+  public Map<String, Turns.State> openRuns(List<String> types) {
+    Map<String, Turns.State> runs = new TreeMap<>();
+    for (WorkflowExecutionInfo run : open())
+      if (types.contains(run.getType().getName()))
+        state(run).ifPresent(state -> runs.put(run.getExecution().getWorkflowId(), state));
+    return runs;
+  }
+
+  @Override
+  public boolean terminate(String workflowId, String reason) {
+    try {
+      client().newUntypedWorkflowStub(workflowId).terminate(reason);
+      return true;
+    } catch (WorkflowNotFoundException e) {
+      return false;
+    }
+  }
+
+  /** Empty if the run has ended since it was listed. */
+  private static Optional<Turns.State> state(WorkflowExecutionInfo run) {
+    DescribeWorkflowExecutionResponse described;
+    try {
+      described =
+          client()
+              .getWorkflowServiceStubs()
+              .blockingStub()
+              .describeWorkflowExecution(
+                  DescribeWorkflowExecutionRequest.newBuilder()
+                      .setNamespace(client().getOptions().getNamespace())
+                      .setExecution(run.getExecution())
+                      .build());
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.NOT_FOUND) return Optional.empty();
+      throw e;
+    }
+    if (described.getWorkflowExecutionInfo().hasCloseTime()) return Optional.empty();
+    boolean waits = described.getPendingActivitiesList().stream().anyMatch(RunWaits::isWaiting);
+    return Optional.of(waits ? Turns.State.WAITING : Turns.State.WORKING);
+  }
+
+  private List<WorkflowExecutionInfo> open() {
+    return new RunRows(
+            client().getWorkflowServiceStubs(), client().getOptions().getNamespace(), time)
+        .open();
+  }
+
+  private static WorkflowClient client() {
+    return Activity.getExecutionContext().getWorkflowClient();
+  }
+}

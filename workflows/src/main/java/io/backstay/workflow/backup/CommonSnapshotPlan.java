@@ -1,0 +1,46 @@
+package io.backstay.workflow.backup;
+
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.policy.Plan;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * The volumes of a common snapshot (rule S5).
+ *
+ * @param volume the names as given in the input
+ * @param parts sorted by volume
+ */
+public record CommonSnapshotPlan(Head head, String volume, List<SnapshotPlan> parts)
+    implements Plan {
+  public CommonSnapshotPlan {
+    parts = List.copyOf(parts);
+  }
+
+  /**
+   * @throws RefusedException {@code needs-log}
+   */
+  public static CommonSnapshotPlan choose(Head head, String volumes, List<ProtectionRecord> records)
+      throws RefusedException {
+    List<SnapshotPlan> parts = new ArrayList<>();
+    for (ProtectionRecord record : records) parts.add(SnapshotPlan.choose(head, record));
+    parts.sort(Comparator.comparing(SnapshotPlan::volume));
+    return new CommonSnapshotPlan(head, volumes, parts);
+  }
+
+  @Override
+  public String server() {
+    return parts.getFirst().storage();
+  }
+
+  @Override
+  public String words() {
+    return "hold the writes of %s, and take their snapshots at one instant"
+        .formatted(
+            Names.some(
+                parts.stream().map(part -> part.volume() + " on " + part.storage()).toList()));
+  }
+}

@@ -1,0 +1,32 @@
+package io.backstay.workflow.backup;
+
+import io.backstay.model.OperationKind;
+import io.backstay.workflow.backup.BackupSteps.Transfer;
+import io.backstay.workflow.core.RunSteps;
+
+/** Sends the whole volume to an archive. */
+public final class FullBackupWorkflowImpl implements FullBackupWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.FULL_BACKUP);
+  private final BackupSteps backup = new BackupSteps(steps, OperationKind.FULL_BACKUP);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    Transfer transfer =
+        backup.withRetries(() -> {
+          // The volume is reserved only for the transfer, and released before the wait.
+          Transfer sent =
+              steps.reserved(epoch -> {
+                FullBackupPlan plan =
+                    steps.plan(
+                        BackupPlanActivities.class, planner -> planner.planFullBackup(input));
+                backup.followSourceSize(plan, epoch);
+                return backup.transfer(plan, epoch);
+              });
+          return backup.awaitRestorable(sent);
+        });
+    backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
+    steps.notes().over();
+    return Result.of(input.volume(), transfer.result());
+  }
+}

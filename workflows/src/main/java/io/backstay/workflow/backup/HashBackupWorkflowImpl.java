@@ -1,0 +1,45 @@
+package io.backstay.workflow.backup;
+
+import io.backstay.activity.RefusalFailure;
+import io.backstay.model.OperationKind;
+import io.backstay.model.RefusalCode;
+import io.backstay.workflow.backup.BackupSteps.Transfer;
+import io.backstay.workflow.core.RunSteps;
+import io.temporal.failure.ApplicationFailure;
+import io.temporal.workflow.Workflow;
+
+/** Sends the ranges that differ from the archive's newest point. */
+public final class HashBackupWorkflowImpl implements HashBackupWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.HASH_BACKUP);
+  private final BackupSteps backup = new BackupSteps(steps, OperationKind.HASH_BACKUP);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    try {
+      Transfer transfer =
+          backup.withRetries(() -> {
+            // The volume is reserved only for the transfer, and released before the wait.
+            Transfer sent =
+                steps.reserved(epoch -> {
+                  FullBackupPlan plan =
+                      steps.plan(
+                          BackupPlanActivities.class, planner -> planner.planHashBackup(input));
+                  backup.followSourceSize(plan, epoch);
+                  return backup.transfer(plan, epoch);
+                });
+            return backup.awaitRestorable(sent);
+          });
+      backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
+      steps.notes().over();
+      return Result.of(input.volume(), transfer.result());
+    } catch (ApplicationFailure e) {
+      // An operator who asks for a backup is told why there is none. A schedule or a recovery
+      // only needs the volume to be protected, so for them this is not a failure.
+      boolean isChild = Workflow.getInfo().getParentWorkflowId().isPresent();
+      if (!isChild || !RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
+      steps.notes().over();
+      return new Result(input.volume(), null, null, 0, 0, 0, true);
+    }
+  }
+}

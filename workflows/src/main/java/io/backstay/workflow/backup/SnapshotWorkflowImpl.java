@@ -1,0 +1,37 @@
+package io.backstay.workflow.backup;
+
+import io.backstay.activity.OperationActivities.Order;
+import io.backstay.model.Cut;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.RunSteps;
+import java.util.Optional;
+
+public final class SnapshotWorkflowImpl implements SnapshotWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.SNAPSHOT);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    SnapshotPlan plan =
+        steps.plan(BackupPlanActivities.class, planner -> planner.planSnapshot(input));
+    var work = new Work.Snapshot(Optional.ofNullable(input.label()));
+    Order order = steps.order(plan.storage(), "snapshot", 0, work);
+    String doing = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
+    Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
+    Optional<String> archive =
+        input.await()
+            ? Optional.of(new PointSteps(steps).awaitRestorable(plan.awaited(cut)))
+            : Optional.empty();
+    steps.notes().over();
+    return new Result(
+        plan.volume(),
+        cut.gid(),
+        cut.time(),
+        cut.label().orElse(null),
+        archive.isPresent(),
+        archive.orElse(null));
+  }
+}

@@ -1,0 +1,2 @@
+/** Workflows that create restore points. */
+package io.backstay.workflow.backup;

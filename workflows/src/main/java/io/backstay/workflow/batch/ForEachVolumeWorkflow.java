@@ -1,0 +1,179 @@
+package io.backstay.workflow.batch;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.policy.RetentionSchedules;
+import io.backstay.workflow.core.RunInput;
+import io.temporal.workflow.QueryMethod;
+import io.temporal.workflow.SignalMethod;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Starts the same run for each of several volumes, a few at a time. Used by schedules. If one
+ * volume's run fails or waits, the others continue (rule G7).
+ */
+@WorkflowInterface
+public interface ForEachVolumeWorkflow {
+  String TYPE = "ForEachVolume";
+
+  /**
+   * @param volumes names, separated by commas; {@code *} matches any characters
+   * @param run workflow type, such as {@code Replicate}
+   * @param with additional input fields for that workflow, the same for all volumes; null for none
+   * @param atOnce number of concurrent volumes per server; null for 4
+   * @param rest the volumes that the preceding run did not reach; set only in a continuation run
+   */
+  record Input(
+      String volumes, String run, Map<String, Object> with, Integer atOnce, List<String> rest)
+      implements RunInput<Result> {
+    public static final int AT_ONCE_MAX = 64;
+
+    /** Run types that may start unattended, because they need no operator's grant. */
+    public static final Set<String> RUNS =
+        Set.of(
+            "ChangePrimary",
+            "CommonSnapshot",
+            "FullBackup",
+            "HashBackup",
+            "MachineDrill",
+            "Recover",
+            "Replicate",
+            "RestoreDrill",
+            "Retain",
+            "Snapshot",
+            "VerifyRestore",
+            "VerifySource");
+
+    private static final int CHARACTERS_MAX = 64 * 1024;
+
+    /** Temporal itself limits an id to 1000 characters. */
+    private static final int ID_CHARACTERS_MAX = 800;
+
+    public Input {
+      if (volumes == null || volumes.isBlank())
+        throw new IllegalArgumentException("'volumes' is missing: specify the volume names");
+      if (volumes.length() > CHARACTERS_MAX)
+        throw new IllegalArgumentException(
+            "'volumes' has more than %d characters: use '*' as a wildcard"
+                .formatted(CHARACTERS_MAX));
+      if (run == null || !RUNS.contains(run))
+        throw new IllegalArgumentException(
+            "'run' is '%s', but must be one of %s"
+                .formatted(run, String.join(", ", RUNS.stream().sorted().toList())));
+      with = with == null ? Map.of() : withoutNulls(with);
+      if (with.containsKey("volume"))
+        throw new IllegalArgumentException(
+            "do not specify a volume in 'with'; use 'volumes' instead");
+      if (atOnce != null && (atOnce < 1 || atOnce > AT_ONCE_MAX))
+        throw new IllegalArgumentException(
+            "the number of concurrent volumes must be between 1 and %d; got %d"
+                .formatted(AT_ONCE_MAX, atOnce));
+      rest = rest == null ? null : List.copyOf(rest);
+    }
+
+    public Input(String volumes, String run, Map<String, Object> with, Integer atOnce) {
+      this(volumes, run, with, atOnce, null);
+    }
+
+    public Input(String volumes, String run, Map<String, Object> with) {
+      this(volumes, run, with, null);
+    }
+
+    /** Removes null values. As in the input of a single run, null means the default. */
+    private static Map<String, Object> withoutNulls(Map<String, Object> given) {
+      Map<String, Object> values = new TreeMap<>(given);
+      values.values().removeIf(Objects::isNull);
+      return Collections.unmodifiableMap(values);
+    }
+
+    /** Omits volumes to which the run does not apply, e.g. those missing at the new primary. */
+    public Set<String> among(Map<String, ProtectionRecord> volumes) {
+      if (run.equals("MachineDrill"))
+        return volumes.values().stream()
+            .filter(MachineVolumes::isDefinition)
+            .map(ProtectionRecord::volume)
+            .collect(Collectors.toSet());
+      if (!run.equals("ChangePrimary") || !(with.get("to") instanceof String to))
+        return volumes.keySet();
+      return volumes.values().stream()
+          .filter(record -> record.copies().contains(to))
+          .map(ProtectionRecord::volume)
+          .collect(Collectors.toSet());
+    }
+
+    /** Whether all volumes share one run, which gets their names separated by commas (rule S5). */
+    public boolean isCommon() {
+      return run.equals("CommonSnapshot");
+    }
+
+    /** The input of the run for one volume. */
+    public Map<String, Object> fields(String volume) {
+      Map<String, Object> fields = new TreeMap<>(with);
+      fields.remove(RetentionSchedules.AUTOMATIC); // This field only selects the volumes.
+      fields.put(isCommon() ? "volumes" : "volume", volume);
+      return fields;
+    }
+
+    /** This run covers all volumes. */
+    @Override
+    public String volume() {
+      return volumes;
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.FOR_EACH_VOLUME;
+    }
+
+    @Override
+    public String workflowId() {
+      return "for-each-volume/%s/%s".formatted(run, Names.shortened(volumes, ID_CHARACTERS_MAX));
+    }
+
+    @Override
+    public String summary() {
+      return "%s for %s".formatted(run, volumes);
+    }
+  }
+
+  /**
+   * @param nothingToDo volumes for which there was nothing to do
+   * @param skipped volumes that were left to a run already in progress, or to the schedule's next
+   *     round
+   * @param failed the failure reasons by volume; returned only by a continuation run
+   */
+  record Result(
+      String run,
+      List<String> done,
+      List<String> nothingToDo,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> skipped,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> failed) {
+    public Result {
+      skipped = skipped == null ? List.of() : skipped;
+      failed = failed == null ? Map.of() : failed;
+    }
+  }
+
+  /** Fails if any volume's run fails. The failure lists the failed volumes and the reasons. */
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+
+  @QueryMethod(name = "queued", description = "the volumes whose runs have not started yet")
+  List<String> queued();
+
+  @SignalMethod(
+      name = "handOver",
+      description = "sent by the next round to stop this round from starting more runs")
+  void handOver();
+}

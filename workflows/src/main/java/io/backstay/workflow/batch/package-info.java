@@ -1,0 +1,2 @@
+/** Runs the same workflow for many volumes, as schedules do. */
+package io.backstay.workflow.batch;

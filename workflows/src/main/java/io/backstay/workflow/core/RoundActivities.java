@@ -1,0 +1,34 @@
+package io.backstay.workflow.core;
+
+import io.backstay.policy.Turns;
+import io.temporal.activity.ActivityInterface;
+import io.temporal.activity.ActivityMethod;
+import java.util.List;
+import java.util.Map;
+
+/** Requests to Temporal about other runs (rules G7, Q12). */
+@ActivityInterface
+public interface RoundActivities {
+  /**
+   * @param superseded whether the schedule has already started a later round
+   * @param first volumes that the earlier round did not reach, in queue order
+   */
+  record Takeover(boolean superseded, List<String> first) {}
+
+  /**
+   * Tells the previous round of the same schedule to stop starting runs. Runs that have already
+   * started continue.
+   *
+   * @param startedMillis start time of the calling round, in milliseconds since the epoch
+   */
+  @ActivityMethod(name = "TakeOverRound")
+  Takeover takeOver(long startedMillis);
+
+  /** The open runs of these workflow types, by workflow id. */
+  @ActivityMethod(name = "FindOpenRuns")
+  Map<String, Turns.State> openRuns(List<String> types);
+
+  /** Terminates a run without any cleanup. Returns false if it had already ended. */
+  @ActivityMethod(name = "TerminateRun")
+  boolean terminate(String workflowId, String reason);
+}

@@ -1,0 +1,56 @@
+package io.backstay.workflow.placement;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.RoundActivities;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunSteps;
+import java.util.Optional;
+
+/**
+ * Reserves the volume, makes a plan, writes the record, and sends the record to the new primary
+ * archive first (rule R6). The other archives need not be reachable: they get the record with the
+ * next diffs (rule M3). A rerun completes an interrupted run.
+ */
+public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.SET_VOLUME);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    Optional<RunInput<?>> backup =
+        Optional.ofNullable(input.failover()).map(failover -> failover.backup(input.volume()));
+    backup.ifPresent(waiting -> terminate(waiting.workflowId(), input.to()));
+    Result result = steps.reserved(epoch -> changed(input, epoch));
+    backup.ifPresent(LaterRun::begin);
+    steps.notes().over();
+    return result;
+  }
+
+  /** A cancellation could wait for the unreachable archive. */
+  private void terminate(String backup, String to) {
+    String reason = "its archive is unreachable, so a new backup to %s replaces it".formatted(to);
+    steps.call(RoundActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+    steps.notes().did("terminated %s: %s".formatted(backup, reason));
+  }
+
+  private Result changed(Input input, long epoch) {
+    ChangePrimaryPlan plan =
+        steps.plan(PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
+    Signed signed = steps.writeRecord(epoch, plan.record());
+    for (String server : plan.record().archiveAndStorage(input.to()))
+      steps.tellIfKnown(
+          server,
+          "primary/" + server,
+          epoch,
+          signed,
+          "that %s is the primary archive".formatted(input.to()));
+    return new Result(
+        plan.volume(),
+        input.to(),
+        plan.before(),
+        plan.record().version(),
+        plan.gapSeconds().orElse(null));
+  }
+}

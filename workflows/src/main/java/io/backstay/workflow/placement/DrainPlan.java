@@ -1,0 +1,289 @@
+package io.backstay.workflow.placement;
+
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Shipping;
+import io.backstay.model.Standby;
+import io.backstay.model.VolumeKind;
+import io.backstay.policy.Plan;
+import io.backstay.wire.Reply;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The next step in moving a volume off a server (rule R9). It is recomputed after each step, so a
+ * new run can resume an interrupted drain.
+ *
+ * <p>No step deletes anything. The server keeps its copy, which is no longer updated.
+ *
+ * @param record the new record for {@link Step#LEAVE} and the backup steps; otherwise the current
+ *     record
+ * @param leaving the server being drained
+ * @param to the archive that the step concerns; empty if none
+ * @param proxies the volume's proxies after {@link Step#CHANGE_PROXIES}
+ * @param provenBy archives that must receive all earlier writes before the record is changed
+ */
+public record DrainPlan(
+    Head head,
+    ProtectionRecord record,
+    String leaving,
+    Step step,
+    String to,
+    List<String> proxies,
+    List<String> provenBy)
+    implements Plan {
+  /** Each step is a separate run, except for WAIT, LEAVE and NOTHING. */
+  public enum Step {
+    /** The archive gets a copy, and receives the log from then on. */
+    SYNCHRONIZE,
+    REPLICATE,
+    CHANGE_PRIMARY,
+    CHANGE_PROXIES,
+    /** A standby becomes the target. */
+    SWITCH_TARGET,
+    /** The server is unreachable and holds the only copy of some data. */
+    WAIT,
+    /**
+     * The archive takes over without the unreachable server's data. The archive receives a new
+     * image, or the changes since its own points.
+     */
+    FULL_BACKUP,
+    HASH_BACKUP,
+    LEAVE,
+    NOTHING
+  }
+
+  public DrainPlan {
+    proxies = List.copyOf(proxies);
+    provenBy = List.copyOf(provenBy);
+  }
+
+  /**
+   * @param to the server that takes over; empty to pick a server that the volume already uses
+   * @param acceptGap whether to continue without data that only the drained server has
+   */
+  public record Wanted(String leaving, Optional<String> to, boolean acceptGap) {}
+
+  /**
+   * @param answers the volume's facts by server; empty for a server that does not know the volume
+   * @throws RefusedException {@code wrong-state} if the volume cannot leave the server now
+   */
+  public static DrainPlan choose(
+      Head head,
+      ProtectionRecord record,
+      Wanted wanted,
+      Map<String, Optional<Reply.VolumeFacts>> answers)
+      throws RefusedException {
+    String server = wanted.leaving();
+    Choice choice = new Choice(head, record, wanted, answers);
+    if (record.storages().contains(server)) return choice.storage();
+    if (record.copies().contains(server)) return choice.archive();
+    if (record.dependsOn(server)) return choice.proxy();
+    // An earlier run may have stopped before it notified the storage server.
+    return choice.isKnownToStorage() ? choice.step(Step.NOTHING, "") : choice.leave(record);
+  }
+
+  /** The refusal that ends the run when the wait times out. */
+  public Refusal onlyCopy() {
+    return stillNeeded(
+        record,
+        leaving,
+        "%s has the only copy and does not answer".formatted(leaving),
+        "restart %s, then rerun the command; if the server is permanently lost, add --accept-gap to make a new backup"
+            .formatted(leaving));
+  }
+
+  private static Refusal stillNeeded(
+      ProtectionRecord record, String leaving, String found, String next) {
+    return Refusal.of(
+            RefusalCode.WRONG_STATE, "%s still needs %s".formatted(record.volume(), leaving))
+        .attempted("move %s off %s".formatted(record.volume(), leaving))
+        .found(found)
+        .next(next);
+  }
+
+  private record Choice(
+      Head head,
+      ProtectionRecord record,
+      Wanted wanted,
+      Map<String, Optional<Reply.VolumeFacts>> answers) {
+    private DrainPlan step(Step step, String to) {
+      return new DrainPlan(head, record, wanted.leaving(), step, to, List.of(), List.of());
+    }
+
+    private DrainPlan leave(ProtectionRecord next, String... provenBy) {
+      return new DrainPlan(
+          head, next, wanted.leaving(), Step.LEAVE, "", List.of(), List.of(provenBy));
+    }
+
+    private Optional<Reply.VolumeFacts> facts(String server) {
+      return answers.getOrDefault(server, Optional.empty());
+    }
+
+    private boolean isKnownToStorage() {
+      return facts(record.storage())
+          .filter(facts -> facts.recordVersion() < record.version())
+          .isEmpty();
+    }
+
+    /**
+     * Clients write directly to each storage server; only the user can disconnect them (rule R8).
+     */
+    private DrainPlan storage() throws RefusedException {
+      String volume = record.volume();
+      String leaving = wanted.leaving();
+      if (record.standby(leaving).isPresent())
+        throw refused(
+            leaving + " is a standby, and clients may still be writing to it",
+            "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --on %1$s'"
+                .formatted(leaving, volume));
+      Optional<String> standby =
+          wanted
+              .to()
+              .or(() -> record.standbys().stream().map(Standby::storage).findFirst())
+              .filter(to -> record.standby(to).isPresent());
+      if (standby.isPresent()) return step(Step.SWITCH_TARGET, standby.get());
+      throw refused(
+          leaving + " serves the volume, which has no standby",
+          record.kind() == VolumeKind.LOGGED
+              ? "run 'backstay volume standby add %s --on STORAGE', have the clients write to both servers, then rerun the command"
+                  .formatted(volume)
+              : "restore the volume to a device on another storage server and add it there, then run 'backstay volume clear %s'"
+                  .formatted(volume));
+    }
+
+    private DrainPlan archive() throws RefusedException {
+      String leaving = wanted.leaving();
+      boolean isPrimary = record.primary().equals(leaving);
+      // Without its source, a volume has no new log, and its copies can only be replicated.
+      boolean isSourceLost =
+          answers.containsKey(record.storage()) && facts(record.storage()).isEmpty();
+      boolean getsLog = record.streamsTo(leaving) && !(isSourceLost && wanted.acceptGap());
+      String to = wanted.to().orElseGet(() -> otherCopy().orElse(leaving));
+      if (to.equals(leaving))
+        throw refused(
+            "no other archive has a copy or can receive one",
+            "add an archive: backstay up --archives N");
+      boolean isReady = getsLog ? record.archives().contains(to) : hasAll(to);
+      if (isReady && isPrimary) return step(Step.CHANGE_PRIMARY, to);
+      // For a logged volume, a new point proves that the archive has everything. For a plain
+      // volume, the newest points have already been compared.
+      if (isReady) return getsLog ? leave(without(), to) : leave(without());
+      Step copy = getsLog ? Step.SYNCHRONIZE : Step.REPLICATE;
+      if (!isPrimary || answers.containsKey(leaving)) return step(copy, to);
+      // The copy is taken from the primary archive, so another archive must become the primary
+      // first.
+      Optional<String> other = record.copies().stream().filter(answers::containsKey).findFirst();
+      if (other.isPresent() && (!getsLog || record.archives().contains(other.get())))
+        return step(Step.CHANGE_PRIMARY, other.get());
+      if (!wanted.acceptGap()) return step(Step.WAIT, leaving);
+      if (isSourceLost)
+        throw refused(
+            "%s has the only copy, and %s has lost the volume, so no new backup can be made"
+                .formatted(leaving, record.storage()),
+            "restart %s, or restore the volume from a bucket; if all its data is lost, run 'backstay volume clear %s'"
+                .formatted(leaving, record.volume()));
+      Step backup = getsLog && other.isPresent() ? Step.HASH_BACKUP : Step.FULL_BACKUP;
+      return takeOver(backup, other.orElse(to));
+    }
+
+    private DrainPlan takeOver(Step backup, String archive) {
+      // Drop the lost server now, or the replication that follows the backup would wait for it.
+      ProtectionRecord next =
+          record
+              .withReplica(archive)
+              .withPrimary(archive)
+              .withoutServer(wanted.leaving())
+              .withVersion(record.version() + 1);
+      return new DrainPlan(head, next, wanted.leaving(), backup, archive, List.of(), List.of());
+    }
+
+    private ProtectionRecord without() {
+      return record.withoutServer(wanted.leaving());
+    }
+
+    /** Prefers an archive that receives the log. */
+    private Optional<String> otherCopy() {
+      return record.copiesBut(wanted.leaving()).stream().findFirst();
+    }
+
+    /** Whether the archive has the drained archive's newest point, as far as is known. */
+    private boolean hasAll(String archive) {
+      long least = answers.containsKey(wanted.leaving()) ? newest(wanted.leaving()) : 0;
+      return record.copies().contains(archive)
+          && facts(archive).isPresent()
+          && newest(archive) >= least;
+    }
+
+    private long newest(String archive) {
+      return facts(archive).flatMap(Reply.VolumeFacts::newest).map(Point::gid).orElse(-1L);
+    }
+
+    private DrainPlan proxy() throws RefusedException {
+      String leaving = wanted.leaving();
+      Shipping shipping = record.shipping().orElseThrow();
+      if (shipping.proxies().contains(leaving)) {
+        List<String> proxies =
+            shipping.proxies().stream()
+                .flatMap(one -> one.equals(leaving) ? wanted.to().stream() : Stream.of(one))
+                .distinct()
+                .toList();
+        if (proxies.isEmpty())
+          throw refused("there is no other proxy", "add a proxy: backstay up --proxies N");
+        return new DrainPlan(head, record, leaving, Step.CHANGE_PROXIES, "", proxies, List.of());
+      }
+      if (wanted.acceptGap()) return leave(without());
+      requireNothingOwed();
+      return leave(without(), record.archives().toArray(String[]::new));
+    }
+
+    /**
+     * If the proxy is unreachable, a new point at the archives is the proof that no diffs remain.
+     */
+    private void requireNothingOwed() throws RefusedException {
+      String proxy = wanted.leaving();
+      Optional<Reply.SpoolFacts> spool = facts(proxy).flatMap(Reply.VolumeFacts::spool);
+      if (spool.filter(facts -> facts.diffs() > 0 || facts.taking().isPresent()).isEmpty()) return;
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.STARTING,
+                  "%s still has unsent diffs for %s (count: %d)"
+                      .formatted(proxy, record.volume(), spool.get().diffs()))
+              .next("Backstay will wait until the diffs reach the archives"));
+    }
+
+    private RefusedException refused(String found, String next) {
+      return new RefusedException(stillNeeded(record, wanted.leaving(), found, next));
+    }
+  }
+
+  @Override
+  public String volume() {
+    return record.volume();
+  }
+
+  @Override
+  public String server() {
+    return leaving;
+  }
+
+  @Override
+  public String words() {
+    return switch (step) {
+      case SYNCHRONIZE, REPLICATE -> "copy %s to %s".formatted(volume(), to);
+      case CHANGE_PRIMARY -> "make %s the primary archive of %s".formatted(to, volume());
+      case SWITCH_TARGET -> "make %s the target of %s".formatted(to, volume());
+      case CHANGE_PROXIES ->
+          "send the log of %s through %s".formatted(volume(), String.join(", ", proxies));
+      case WAIT -> "wait for %s, which has the only copy of %s".formatted(leaving, volume());
+      case FULL_BACKUP, HASH_BACKUP -> "back up %s to %s instead".formatted(volume(), to);
+      case LEAVE -> "stop using %s for %s".formatted(leaving, volume());
+      case NOTHING -> "%s does not need %s".formatted(volume(), leaving);
+    };
+  }
+}

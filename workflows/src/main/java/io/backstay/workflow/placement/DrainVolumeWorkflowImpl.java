@@ -1,0 +1,65 @@
+package io.backstay.workflow.placement;
+
+import io.backstay.activity.RefusalFailure;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.RunSteps;
+import io.backstay.workflow.placement.DrainPlan.Step;
+
+/** Plans the next step and executes it, until nothing is left to do (see {@link DrainPlan}). */
+public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
+  /** A drain usually takes five steps, but other runs may change the volume in between. */
+  private static final int STEPS_MAX = 20;
+
+  private final RunSteps steps = new RunSteps(OperationKind.DRAIN);
+
+  private int waits;
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    for (int done = 0; done < STEPS_MAX + waits; done++) {
+      DrainPlan plan =
+          steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
+      switch (plan.step()) {
+        case NOTHING -> {
+          steps.notes().over();
+          return new Result(input.volume(), input.server(), done > waits);
+        }
+        case WAIT -> DrainSteps.await(steps, plan, ++waits);
+        case LEAVE -> leave(input, plan, "leave-" + done);
+        case FULL_BACKUP, HASH_BACKUP -> {
+          DrainSteps.takeOver(steps, plan);
+          DrainSteps.run(steps, plan, input);
+        }
+        default -> DrainSteps.run(steps, plan, input);
+      }
+    }
+    throw RefusalFailure.of(
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                input.volume() + " is repeatedly being changed by other runs")
+            .attempted(input.summary())
+            .next("wait for those runs to finish (see backstay run list), then rerun the command"));
+  }
+
+  /**
+   * Waits for proof that the archives have all writes, then removes the server from the record,
+   * unless the volume needs the server again.
+   */
+  private void leave(Input input, DrainPlan plan, String step) {
+    if (!plan.provenBy().isEmpty())
+      new PointSteps(steps).prove(plan.record(), plan.provenBy(), step);
+    steps.reserved(
+        OperationKind.SET_VOLUME,
+        epoch -> {
+          DrainPlan now =
+              steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
+          if (now.step() != Step.LEAVE || !now.provenBy().equals(plan.provenBy())) return now;
+          DrainSteps.tell(steps, now, epoch, steps.writeRecord(epoch, now.record()), step);
+          return now;
+        });
+  }
+}

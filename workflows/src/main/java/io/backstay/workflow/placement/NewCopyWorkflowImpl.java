@@ -1,0 +1,65 @@
+package io.backstay.workflow.placement;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.workflow.core.RoundActivities;
+import io.backstay.workflow.core.RunSteps;
+import io.backstay.workflow.placement.NewCopyPlan.Step;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.ReplicationSteps;
+import io.backstay.workflow.replication.SynchronizationSteps;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+
+/** Records which archive replaces the lost one, then fills it by replication or synchronization. */
+public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.REPLICATE);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    NewCopyPlan plan = plan(input);
+    plan.stalledBackup().ifPresent(this::terminate);
+    if (plan.changesRecord())
+      plan = steps.reserved(OperationKind.SET_VOLUME, epoch -> recorded(input, epoch));
+    switch (plan.step()) {
+      case SYNCHRONIZE ->
+          new SynchronizationSteps(
+                  steps,
+                  new SynchronizeWorkflow.Input(input.volume(), input.to(), null, null),
+                  input.from())
+              .start();
+      case REPLICATE ->
+          new ReplicationSteps(
+                  steps,
+                  new ReplicateWorkflow.Input(input.volume(), input.to(), input.from(), null, null))
+              .run("replicate");
+      case NOTHING -> {}
+    }
+    steps.notes().over();
+    return new Result(
+        input.volume(), input.to(), plan.step() != Step.NOTHING, plan.waiting().orElse(null));
+  }
+
+  private NewCopyPlan plan(Input input) {
+    return steps.plan(PlacementPlanActivities.class, planner -> planner.planNewCopy(input));
+  }
+
+  /**
+   * A cancellation could wait for the unreachable server. This run takes over the volume (rule K2).
+   */
+  private void terminate(String backup) {
+    String reason =
+        "it was waiting for an unreachable server, and kept the volume from getting a new copy";
+    steps.call(RoundActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+    steps.notes().did("terminated %s: %s".formatted(backup, reason));
+  }
+
+  /** Replans after reserving, in case the record has changed. */
+  private NewCopyPlan recorded(Input input, long epoch) {
+    NewCopyPlan plan = plan(input);
+    if (!plan.changesRecord()) return plan;
+    Signed signed = steps.writeRecord(epoch, plan.record().withSubstitute(input.to()));
+    if (plan.isStorageUp()) steps.tell(plan.record().storage(), epoch, signed);
+    return plan;
+  }
+}

@@ -1,0 +1,22 @@
+package io.backstay.workflow.pool;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.PoolWork;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.RunSteps;
+
+/** One operation at the archive. */
+public final class ChangeDiskWorkflowImpl implements ChangeDiskWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.POOL);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    steps.awaitGrant();
+    var order = steps.order(input.archive(), PoolWork.STEP, 0, input.work());
+    String doing = "rebuilding shards on " + input.archive();
+    var pool = steps.once(() -> steps.carryOut(order, doing, WorkResult.DiskChanged.class));
+    steps.notes().over();
+    return new Result(input.archive(), input.change(), input.path(), pool);
+  }
+}

@@ -1,0 +1,139 @@
+package io.backstay.workflow.recovery;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.Span;
+import io.backstay.workflow.core.StrictJson;
+import io.backstay.workflow.verification.VerifySourceWorkflow;
+import io.temporal.workflow.QueryMethod;
+import io.temporal.workflow.UpdateMethod;
+import io.temporal.workflow.UpdateValidatorMethod;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Finds out what is wrong with a volume and repairs it with ordinary runs, one after another, until
+ * all its copies are healthy (rules P6, P9). Waits for an operator's approval before any step that
+ * loses data (rule P10).
+ */
+@WorkflowInterface
+public interface RecoverWorkflow {
+  String TYPE = "Recover";
+
+  /**
+   * @param patience maximum time to wait for a server that may have the missing data (rule P7), see
+   *     {@link Span}; null for 15 minutes
+   */
+  record Input(String volume, String patience) implements RunInput<Result> {
+    private static final Duration PATIENCE = Duration.ofMinutes(15);
+
+    public Input {
+      Names.require("volume", volume);
+      if (patience != null) Span.parse(patience);
+    }
+
+    Duration waitAtMost() {
+      return patience == null ? PATIENCE : Span.parse(patience);
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.RECOVER;
+    }
+
+    @Override
+    public String summary() {
+      return "recover " + volume;
+    }
+  }
+
+  /**
+   * A question for an operator.
+   *
+   * @param id id to use in the {@link Answer}; it changes when the situation changes
+   * @param finding description of the problem
+   * @param loses data that will be lost if the operator approves
+   * @param run workflow type to start if approved; empty if the operator's command is enough
+   * @param input that run's input as JSON
+   */
+  record Question(
+      String id,
+      String volume,
+      String finding,
+      String loses,
+      String run,
+      Map<String, Object> input) {
+    static Question of(RecoveryPlan plan) {
+      return new Question(
+          plan.key(), plan.volume(), plan.finding(), plan.loses(), plan.run(), plan.input());
+    }
+  }
+
+  /**
+   * An operator's answer.
+   *
+   * @param question id of the question
+   * @param approved whether the loss is accepted. A step that destroys data also needs an
+   *     operator's grant, which 'backstay recover approve' issues (rule U3)
+   */
+  record Answer(String question, Boolean approved) implements StrictJson {}
+
+  /**
+   * @param steps completed steps in order; empty if nothing was wrong
+   * @param lost describes what these steps could not recover
+   * @param gid newest point that was compared with the source; null if nothing was done
+   * @param proven whether that point fully matches the source; null if nothing was done
+   * @param left remaining problems that do not affect the protection of the volume
+   */
+  @JsonInclude(JsonInclude.Include.NON_NULL)
+  record Result(
+      String volume,
+      List<String> steps,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> lost,
+      Long gid,
+      Boolean proven,
+      List<String> left) {
+    public Result {
+      lost = lost == null ? List.of() : List.copyOf(lost);
+    }
+
+    static Result of(
+        RecoveryPlan last,
+        List<String> steps,
+        List<String> lost,
+        VerifySourceWorkflow.Result proof) {
+      return new Result(
+          last.volume(),
+          steps,
+          lost,
+          proof == null ? null : proof.gid(),
+          proof == null ? null : proof.proven(),
+          last.left());
+    }
+  }
+
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+
+  /** The open question; null if there is none. */
+  @QueryMethod(
+      name = "question",
+      description = "the question that an operator must answer, or null")
+  Question question();
+
+  /** After an approval, the servers are queried again before any data is lost. */
+  @UpdateMethod(
+      name = "answer",
+      description =
+          "accepts or refuses the data loss: use 'backstay recover approve' or"
+              + " 'backstay recover refuse'")
+  void answer(Answer answer);
+
+  @UpdateValidatorMethod(updateName = "answer")
+  void check(Answer answer);
+}

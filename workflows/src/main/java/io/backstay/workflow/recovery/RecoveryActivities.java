@@ -1,0 +1,26 @@
+package io.backstay.workflow.recovery;
+
+import io.temporal.activity.ActivityInterface;
+import java.time.Duration;
+
+/**
+ * Chooses the next step of a recovery. The choice is recorded in the run's history, so a replay
+ * does not repeat it.
+ */
+@ActivityInterface
+public interface RecoveryActivities {
+  /**
+   * @param hasWaited whether the run has waited long enough for unreachable servers (rule P7)
+   */
+  RecoveryPlan planRecover(RecoverWorkflow.Input input, boolean hasWaited);
+
+  /**
+   * Replans every 20 s until the recovery's next step changes or the timeout expires. This is a
+   * single step in the run's history, regardless of its duration.
+   *
+   * @return duration of the wait
+   */
+  Duration awaitRecovery(RecoverWorkflow.Input input, RecoveryPlan plan, Duration atMost);
+
+  HealPlan planHeal(HealWorkflow.Input input);
+}

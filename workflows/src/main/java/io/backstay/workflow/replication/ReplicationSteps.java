@@ -1,0 +1,80 @@
+package io.backstay.workflow.replication;
+
+import io.backstay.activity.OperationActivities.Order;
+import io.backstay.model.BucketWork;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.RunSteps;
+
+/**
+ * Plans a replication and starts it at the source archive (rule R1). The volume is reserved only to
+ * add a new replica. If that step is interrupted, a rerun completes it.
+ */
+public record ReplicationSteps(RunSteps steps, ReplicateWorkflow.Input input) {
+
+  /**
+   * All steps, as a part of another workflow.
+   *
+   * @param step unique name among the operations of this run
+   */
+  public ReplicateWorkflow.Result run(String step) {
+    ReplicatePlan plan = plan();
+    return transfer(plan.known() ? plan : addReplica(), step);
+  }
+
+  ReplicatePlan plan() {
+    return steps.plan(ReplicationPlanActivities.class, planner -> planner.planReplicate(input));
+  }
+
+  /**
+   * Reserves the volume while it adds the destination to the volume's record. Returns the new plan.
+   */
+  ReplicatePlan addReplica() {
+    return steps.reserved(OperationKind.SET_VOLUME, this::addReplica);
+  }
+
+  /**
+   * Tells the source archive to send the points, and waits until the destination can restore them.
+   */
+  ReplicateWorkflow.Result transfer(ReplicatePlan plan, String step) {
+    Order order = steps.order(plan.archive(), step, 0, work(plan));
+    var done = steps.carryOut(order, plan.words(), WorkResult.Replicated.class);
+    return new ReplicateWorkflow.Result(
+        plan.volume(),
+        plan.source(),
+        plan.to(),
+        done.way(),
+        done.gid(),
+        done.points(),
+        done.bytesSent(),
+        done.seconds());
+  }
+
+  private Work work(ReplicatePlan plan) {
+    long rate = plan.bytesPerSecondMax();
+    if (plan.fetch().isPresent())
+      return new BucketWork.FetchPoint(plan.source(), plan.fetch().get().gid(), rate);
+    if (Boolean.TRUE.equals(plan.isUpload()))
+      return new BucketWork.UploadPoints(plan.to(), rate, input.newestOnly());
+    return new Work.Replicate(
+        plan.to(), rate, input.newestOnly(), input.seedPlace().map(Place::path), input.merges());
+  }
+
+  /** Adds both archives to the record. Replans after reserving, in case the record has changed. */
+  private ReplicatePlan addReplica(long epoch) {
+    ReplicatePlan plan = plan();
+    if (plan.known()) return plan;
+    Signed signed = steps.writeRecord(epoch, plan.record());
+    String volume = plan.volume();
+    if (!plan.there())
+      steps.carryOut(
+          steps.order(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
+          "adding %s at %s".formatted(volume, plan.to()),
+          WorkResult.VolumeAdded.class);
+    for (String server : plan.told()) steps.tell(server, epoch, signed);
+    return plan;
+  }
+}

@@ -1,0 +1,66 @@
+package io.backstay.workflow.replication;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.RunSteps;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * Starts or stops sending a volume's log to an archive (rule R5).
+ *
+ * @param from an archive that receives the log, and supplies the earlier points; null for the
+ *     primary archive
+ */
+public record SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input input, String from) {
+  SynchronizeWorkflow.Result stop() {
+    SynchronizePlan plan = changed();
+    return new SynchronizeWorkflow.Result(
+        plan.volume(), plan.archive(), false, plan.record().version(), null, 0);
+  }
+
+  /**
+   * Copies the existing points, makes the archive a target of new diffs, and closes the gap between
+   * the two with a snapshot.
+   */
+  public SynchronizeWorkflow.Result start() {
+    var copy =
+        new ReplicateWorkflow.Input(input.volume(), input.archive(), from, input.rateLimit(), null);
+    ReplicationSteps replicating = new ReplicationSteps(steps, copy);
+    long before = replicating.run("replicate").bytesSent();
+    SynchronizePlan plan = changed();
+    new PointSteps(steps).prove(plan.record(), List.of(source(plan)), "snapshot");
+    ReplicateWorkflow.Result last = replicating.run("replicate-again");
+    return new SynchronizeWorkflow.Result(
+        plan.volume(),
+        plan.archive(),
+        true,
+        plan.record().version(),
+        last.gid(),
+        before + last.bytesSent());
+  }
+
+  private String source(SynchronizePlan plan) {
+    return Objects.requireNonNullElse(from, plan.primary());
+  }
+
+  private SynchronizePlan changed() {
+    return steps.reserved(
+        OperationKind.SET_VOLUME,
+        epoch -> {
+          SynchronizePlan plan =
+              steps.plan(
+                  ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
+          Signed signed = steps.writeRecord(epoch, plan.record());
+          for (String server : List.of(source(plan), plan.storage()))
+            steps.tell(
+                server,
+                "copies/" + server,
+                epoch,
+                signed,
+                "which archives receive the log of " + plan.volume());
+          return plan;
+        });
+  }
+}

@@ -1,0 +1,59 @@
+package io.backstay.workflow.restore;
+
+import io.backstay.activity.OperationActivities.Order;
+import io.backstay.model.OperationKind;
+import io.backstay.model.RestoreInPlace;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.RunSteps;
+import java.util.Optional;
+
+/**
+ * Reserves the volume and tells the storage server to restore it. A separate run then makes a hash
+ * backup, which closes the gap between the newest point and the volume's new log.
+ */
+public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.RESTORE_SOURCE);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    steps.awaitGrant();
+    Result result = steps.reserved(epoch -> restore(input, epoch));
+    boolean begun = LaterRun.begin(new HashBackupWorkflow.Input(input.volume(), null, null));
+    steps
+        .notes()
+        .did(begun ? "started a backup of the volume" : "the volume is already being backed up");
+    steps.notes().over();
+    return result;
+  }
+
+  private Result restore(Input input, long epoch) {
+    RestoreSourcePlan plan =
+        steps.plan(RestorePlanActivities.class, planner -> planner.planRestoreSource(input));
+    Work work =
+        new RestoreInPlace(
+            plan.wanted(),
+            plan.archive(),
+            plan.archiveAddress(),
+            Optional.empty(),
+            Boolean.TRUE.equals(input.discard()),
+            plan.signed());
+    Order order = steps.order(plan.server(), "restore-source", epoch, work);
+    String doing = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
+    var done = steps.carryOut(order, doing, WorkResult.SourceRestored.class);
+    // The storage server serves the volume as soon as its record names the right device.
+    plan.recordAfter(done)
+        .ifPresent(next -> steps.tell(plan.server(), epoch, steps.writeRecord(epoch, next)));
+    return new Result(
+        plan.volume(),
+        done.gid(),
+        plan.archive(),
+        done.bytesWritten(),
+        done.seconds(),
+        done.former().orElse(null),
+        done.copy().orElse(null));
+  }
+}

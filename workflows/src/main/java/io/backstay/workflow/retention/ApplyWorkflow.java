@@ -1,0 +1,66 @@
+package io.backstay.workflow.retention;
+
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.WhichPoint;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.time.Instant;
+
+/**
+ * Writes the diffs up to a point into the base image. Earlier points can no longer be restored, so
+ * an operator has to approve the run (rule U3).
+ */
+@WorkflowInterface
+public interface ApplyWorkflow {
+  String TYPE = "Apply";
+
+  /**
+   * Specify exactly one of gid, at and label.
+   *
+   * @param at selects the newest point that is valid for this time (rule M4)
+   * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
+   *     volume's default
+   * @param archive server name; null for the volume's primary archive
+   */
+  record Input(String volume, Long gid, Instant at, String label, String maxGap, String archive)
+      implements RunInput<Result> {
+    public Input {
+      Names.require("volume", volume);
+      new WhichPoint(gid, at, label, maxGap).requireNamed();
+      if (archive != null) Names.require("server", archive);
+    }
+
+    WhichPoint which() {
+      return new WhichPoint(gid, at, label, maxGap);
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.APPLY;
+    }
+
+    @Override
+    public String summary() {
+      return "apply diffs of %s up to %s".formatted(volume, which());
+    }
+  }
+
+  /**
+   * @param gid gid of the new oldest point; less than requested if no diff ends exactly there
+   * @param diffs number of diffs that were written into the base image
+   * @param pointsDestroyed number of points that can no longer be restored
+   */
+  record Result(
+      String volume,
+      long gid,
+      String archive,
+      int diffs,
+      long pointsDestroyed,
+      long bytesFreed,
+      double seconds) {}
+
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+}

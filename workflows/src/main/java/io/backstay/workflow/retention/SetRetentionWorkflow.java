@@ -1,0 +1,64 @@
+package io.backstay.workflow.retention;
+
+import io.backstay.model.BucketWork;
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Work;
+import io.backstay.workflow.core.RunInput;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.util.Optional;
+
+/** Sets a volume's retention policy at one archive (rule T1). */
+@WorkflowInterface
+public interface SetRetentionWorkflow {
+  String TYPE = "SetRetention";
+
+  /**
+   * @param archive name of an archive or a bucket; null for the volume's primary archive
+   * @param policy null to keep all points
+   */
+  record Input(String volume, String archive, RetentionPolicy policy) implements RunInput<Result> {
+    public Input {
+      Names.require("volume", volume);
+      if (archive != null) Names.require("server", archive);
+    }
+
+    /** The work, without its grant, if {@code archive} names an archive. */
+    public Work.SetRetention atArchive() {
+      return new Work.SetRetention(Optional.ofNullable(policy), Optional.empty());
+    }
+
+    /** The work, without its grant, if {@code archive} names a bucket. */
+    public BucketWork.SetBucketRetention inBucket(String bucket) {
+      return new BucketWork.SetBucketRetention(
+          bucket, Optional.ofNullable(policy), Optional.empty());
+    }
+
+    @Override
+    public boolean needsGrant() {
+      return true;
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.SET_RETENTION;
+    }
+
+    @Override
+    public String workflowId() {
+      return "set-retention/" + volume + (archive == null ? "" : "/" + archive);
+    }
+
+    @Override
+    public String summary() {
+      return "set which points of %s are kept".formatted(volume);
+    }
+  }
+
+  record Result(String volume, String archive) {}
+
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+}

@@ -1,0 +1,2 @@
+/** Workflows that remove restore points. */
+package io.backstay.workflow.retention;

@@ -1,0 +1,79 @@
+package io.backstay.workflow.standby;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.model.Standby;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.RunSteps;
+import io.temporal.failure.ApplicationFailure;
+import java.util.Optional;
+
+/**
+ * To add: write the record, add the volume at the standby, notify the target. To remove: clear the
+ * volume at the standby, write the record, notify the target. An interrupted run can be completed
+ * by rerunning it.
+ */
+public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.SET_VOLUME);
+
+  private boolean named;
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    if (input.needsGrant()) steps.awaitGrant();
+    Result result;
+    try {
+      result = steps.reserved(epoch -> input.remove() ? remove(input, epoch) : add(input, epoch));
+    } catch (ApplicationFailure refused) {
+      if (named && !RunSteps.isSuperseded(refused)) forget(input);
+      throw refused;
+    }
+    steps.notes().over();
+    return result;
+  }
+
+  private Result add(Input input, long epoch) {
+    StandbyPlan plan =
+        steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
+    Signed signed = steps.writeRecord(epoch, plan.record());
+    named = !plan.there();
+    if (!plan.there()) {
+      String server = input.storage();
+      var order = steps.order(server, "add/" + server, epoch, new Work.AddVolume(signed));
+      steps.carryOut(order, "adding the volume on " + server, WorkResult.VolumeAdded.class);
+    }
+    named = false;
+    steps.tell(plan.record().storage(), epoch, signed);
+    return Result.of(plan, plan.record().standby(plan.storage()).map(Standby::device));
+  }
+
+  private Result remove(Input input, long epoch) {
+    StandbyPlan plan =
+        steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
+    Optional<String> data = Optional.empty();
+    if (plan.there()) {
+      String server = input.storage();
+      var work = new Work.ClearVolume(Optional.empty());
+      var order = steps.order(server, "clear/" + server, epoch, work);
+      data =
+          steps
+              .carryOut(order, "clearing the volume on " + server, WorkResult.VolumeCleared.class)
+              .data();
+    }
+    steps.tell(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));
+    return Result.of(plan, data);
+  }
+
+  /** Removes the standby from the record after the standby has refused the volume. */
+  private void forget(Input input) {
+    Input gone = new Input(input.volume(), input.storage(), null, true, true);
+    steps.reserved(epoch ->
+        steps.writeRecord(
+            epoch,
+            steps
+                .plan(StandbyPlanActivities.class, planner -> planner.planStandby(gone))
+                .record()));
+  }
+}

@@ -1,0 +1,178 @@
+package io.backstay.workflow.standby;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.Standby;
+import io.backstay.policy.ArchiveChoice;
+import io.backstay.policy.GroupServers;
+import io.backstay.policy.Plan;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One step in promoting a volume's standby to target (rule R8).
+ *
+ * @param record the record for this step; the catalog's current record if the step is already done
+ * @param target the target before this step
+ * @param compares whether both storage servers must contain identical data
+ * @param backup the backup from the standby; a full backup if the archive has no point to compare
+ *     with
+ */
+public record SwitchTargetPlan(
+    Head head,
+    ProtectionRecord record,
+    String to,
+    String target,
+    boolean compares,
+    OperationKind backup)
+    implements Plan {
+  /** The steps that change the record. */
+  public enum Step {
+    /** The standby starts sending its log as well. */
+    SUCCEED,
+    /** The standby becomes the target, and the previous target becomes a standby. */
+    TAKE_OVER,
+    /** Roll back to the state before the run. */
+    GIVE_UP
+  }
+
+  /**
+   * Performs the checks that do not require contacting a server.
+   *
+   * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
+   */
+  public static void requireStandby(CatalogView view, ProtectionRecord record, String to)
+      throws RefusedException {
+    ArchiveChoice.requireLog(record, "change the target of");
+    new GroupServers(view).named(to, Role.STORAGE);
+    if (record.storages().contains(to)) return;
+    throw refused(
+        record,
+        to,
+        "that server is not a standby for the volume",
+        "backstay volume standby add %s --on %s".formatted(record.volume(), to));
+  }
+
+  /**
+   * @param facts the volume's facts by server; unreachable servers are omitted
+   * @param accept whether the user accepts that the data may differ from the old target's
+   * @throws RefusedException {@code wrong-state} or {@code unreachable}
+   */
+  public static SwitchTargetPlan choose(
+      Head head,
+      ProtectionRecord record,
+      String to,
+      Step step,
+      Map<String, Reply.VolumeFacts> facts,
+      boolean accept)
+      throws RefusedException {
+    boolean isTarget = to.equals(record.storage());
+    if (step == Step.SUCCEED && !isTarget) requireReady(record, to, facts, accept);
+    Reply.VolumeFacts archive = facts.get(record.primary());
+    return new SwitchTargetPlan(
+        head,
+        next(record, to, step),
+        to,
+        record.storage(),
+        !isTarget && !accept,
+        archive != null && archive.newest().isEmpty()
+            ? OperationKind.FULL_BACKUP
+            : OperationKind.HASH_BACKUP);
+  }
+
+  private static ProtectionRecord next(ProtectionRecord record, String to, Step step) {
+    if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTarget(to);
+    List<Standby> standbys =
+        record.standbys().stream()
+            .map(one -> one.succeeding(step == Step.SUCCEED && one.storage().equals(to)))
+            .toList();
+    return standbys.equals(record.standbys()) ? record : record.withStandbys(standbys);
+  }
+
+  private static void requireReady(
+      ProtectionRecord record, String to, Map<String, Reply.VolumeFacts> facts, boolean accept)
+      throws RefusedException {
+    String volume = record.volume();
+    Reply.VolumeFacts standby = facts.get(to);
+    if (standby == null || standby.state().endsWith("STOPPED"))
+      throw refused(
+          record,
+          to,
+          standby == null ? to + " has no such volume" : "that server is not serving the volume",
+          standby == null
+              ? "backstay volume standby add %s --on %s".formatted(volume, to)
+              : "backstay volume start %s --on %s".formatted(volume, to));
+    if (accept || facts.containsKey(record.storage())) return;
+    throw refused(
+        record,
+        to,
+        "%s does not answer, so Backstay cannot check that both storage servers have the same data"
+            .formatted(record.storage()),
+        "wait until %s responds; if it is permanently down and %s has the correct data, run: backstay target set %s %s --yes"
+            .formatted(record.storage(), to, volume, to));
+  }
+
+  /** The refusal used when both storage servers responded but their data differs. */
+  public static Refusal different(SwitchTargetPlan plan, int ranges, long firstOffset) {
+    return Refusal.of(
+            RefusalCode.WRONG_STATE,
+            "%s and %s have different data".formatted(plan.target, plan.to))
+        .attempted("make %s the target of %s".formatted(plan.to, plan.volume()))
+        .found("%d ranges of 1 MiB differ, the first at byte %d".formatted(ranges, firstOffset))
+        .next(
+            "let your software RAID resynchronise the two copies; or, if %s has the correct data, run: backstay target set %s %s --yes"
+                .formatted(plan.to, plan.volume(), plan.to));
+  }
+
+  private static RefusedException refused(
+      ProtectionRecord record, String to, String found, String next) {
+    return new RefusedException(
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                "%s cannot become the target of %s right now".formatted(to, record.volume()))
+            .attempted("make %s the target of %s".formatted(to, record.volume()))
+            .found(found)
+            .next(next));
+  }
+
+  /** The servers to notify: the future target, and the archive that it sends to. */
+  public List<String> told() {
+    return List.of(record.primary(), to);
+  }
+
+  /**
+   * The other archives. They need a replication run, because they lack the point where the new
+   * target's log starts (rule H7).
+   */
+  public List<String> others() {
+    return record.copiesBut(record.primary());
+  }
+
+  /** Whether the server is already the target, so that nothing has to change. */
+  public boolean isTarget() {
+    return to.equals(target);
+  }
+
+  @Override
+  public String volume() {
+    return record.volume();
+  }
+
+  @Override
+  public String server() {
+    return to;
+  }
+
+  @Override
+  public String words() {
+    return isTarget()
+        ? "%s is the target of %s".formatted(to, volume())
+        : "make %s the target of %s instead of %s".formatted(to, volume(), target);
+  }
+}

@@ -1,0 +1,46 @@
+package io.backstay.workflow.vm;
+
+import io.backstay.model.PathPermission;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VolumeKind;
+import io.backstay.policy.MachineChanges;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import java.util.List;
+
+/** The runs that carry out a {@link MachineChanges.Change}. */
+public final class MachineRuns {
+  private MachineRuns() {}
+
+  public static RunInput<?> of(MachineChanges.Change change) {
+    if (!change.isNew()) return move(change.volume(), change.storage().node(), change.disk());
+    List<String> archives = change.archives().isEmpty() ? null : change.archives();
+    return new AddVolumeWorkflow.Input(
+        change.volume(),
+        VolumeKind.PLAIN,
+        change.disk().path(),
+        change.storage().name(),
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        archives,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null);
+  }
+
+  /** Makes the volume read this disk on this host, and keep its points. */
+  static SetVolumeWorkflow.Input move(String volume, String host, VmDisk disk) {
+    return new SetVolumeWorkflow.Input(
+        volume, null, null, null, null, null, null, null, PathPermission.place(host, disk.path()));
+  }
+}

@@ -1,0 +1,2 @@
+/** Workflows that restore and rehearse virtual machines. */
+package io.backstay.workflow.vm;

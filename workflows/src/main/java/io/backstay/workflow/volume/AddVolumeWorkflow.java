@@ -1,0 +1,242 @@
+package io.backstay.workflow.volume;
+
+import io.backstay.model.Compression;
+import io.backstay.model.LogPlan;
+import io.backstay.model.Names;
+import io.backstay.model.OnLogFull;
+import io.backstay.model.OperationKind;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.ReleaseOn;
+import io.backstay.model.Shipping;
+import io.backstay.model.VolumeKind;
+import io.backstay.wlog.LogLayout;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.Span;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Starts protecting a volume: adds it to the catalog, its storage server and its archives. */
+@WorkflowInterface
+public interface AddVolumeWorkflow {
+  String TYPE = "AddVolume";
+
+  /**
+   * @param kind "plain" or "logged"
+   * @param device {@code [NODE:]/absolute/path} of the source. For a logged volume this is the data
+   *     device, or null to have a file created
+   * @param storage server name; null for the only storage server on the device's host
+   * @param archive server name; null to choose one
+   * @param sizeBytes size of a logged volume's new data file; must be a multiple of 4096
+   * @param log absolute path of the log device of a logged volume; null to have a file created
+   * @param logBytes size of a new log file; null for an eighth of the volume
+   * @param tailBytes memory for the newest writes; null for 64 MiB
+   * @param onLogFull "overflow" (default if null) or "block"
+   * @param archives server names, primary first; an alternative to {@code archive}
+   * @param proxies proxies for the log, in order of preference; null for all proxies of the group,
+   *     sorted by name
+   * @param releaseOn servers that must have stored the log before the storage server discards it:
+   *     "proxy" (default if null) or "archive"
+   * @param compression compression of the diffs: "snappy" (default if null), "zstd:3" and so on
+   * @param rateLimit maximum rate of the log to the proxy, see {@link Rate}; null for none
+   * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; null for none
+   * @param cutInterval time between cuts in whole seconds, see {@link Span}; null for 5 s
+   * @param copies number of archives that store the volume; any that are not named are chosen
+   *     automatically
+   * @param spread "node", or a label such as "rack" or "datacenter", whose value must differ for
+   *     each archive (rule R7); null for no constraint
+   */
+  record Input(
+      String volume,
+      VolumeKind kind,
+      String device,
+      String storage,
+      String archive,
+      Long sizeBytes,
+      String log,
+      Long logBytes,
+      Long tailBytes,
+      OnLogFull onLogFull,
+      List<String> archives,
+      List<String> proxies,
+      ReleaseOn releaseOn,
+      Compression compression,
+      String rateLimit,
+      String diffRateLimit,
+      String cutInterval,
+      Integer copies,
+      String spread)
+      implements RunInput<Result> {
+    private static final int COPIES_MAX = 9;
+
+    /** For a plain volume. */
+    public Input(String volume, VolumeKind kind, String device, String storage, String archive) {
+      this(
+          volume, kind, device, storage, archive, null, null, null, null, null, null, null, null,
+          null, null, null, null, null, null);
+    }
+
+    public Input {
+      Names.require("volume", volume);
+      Objects.requireNonNull(kind, "'kind' is missing: specify \"plain\" or \"logged\"");
+      if (kind == VolumeKind.PLAIN) {
+        Place.parse("device", device);
+        if (Stream.of(
+                sizeBytes,
+                log,
+                logBytes,
+                tailBytes,
+                onLogFull,
+                proxies,
+                releaseOn,
+                compression,
+                rateLimit,
+                diffRateLimit,
+                cutInterval)
+            .anyMatch(Objects::nonNull))
+          throw new IllegalArgumentException(
+              "a plain volume requires a device and does not accept a size or log settings");
+      } else {
+        if (device != null) Place.parse("device", device);
+        checkSize(device, sizeBytes);
+        Rate.bytesPerSecond(rateLimit);
+        Rate.bytesPerSecond(diffRateLimit);
+        cutSeconds(cutInterval);
+      }
+      if (storage != null) Names.require("server", storage);
+      if (archive != null) Names.require("server", archive);
+      if (archive != null && archives != null)
+        throw new IllegalArgumentException("specify \"archives\" or \"archive\", not both");
+      archives = names("archives", archives);
+      proxies = names("proxies", proxies);
+      checkCopies(archives, copies, spread);
+    }
+
+    private static void checkCopies(List<String> archives, Integer copies, String spread) {
+      int named = archives == null ? 0 : archives.size();
+      if (copies != null && (copies < Math.max(1, named) || copies > COPIES_MAX))
+        throw new IllegalArgumentException(
+            "\"copies\" must be a number from %d to %d, not %d"
+                .formatted(Math.max(1, named), COPIES_MAX, copies));
+      if (spread == null) return;
+      Names.require("label", spread);
+      if (Objects.requireNonNullElse(copies, named) < 2)
+        throw new IllegalArgumentException("\"spread\" requires at least 2 copies");
+    }
+
+    static List<String> names(String field, List<String> servers) {
+      if (servers == null) return null;
+      servers.forEach(server -> Names.require("server", server));
+      if (servers.isEmpty() || servers.stream().distinct().count() != servers.size())
+        throw new IllegalArgumentException(
+            "\"%s\" must be a list of distinct servers, not %s".formatted(field, servers));
+      return List.copyOf(servers);
+    }
+
+    static Optional<Integer> cutSeconds(String cutInterval) {
+      if (cutInterval == null) return Optional.empty();
+      Duration interval = Span.parse(cutInterval);
+      if (interval.toNanosPart() != 0
+          || interval.toSeconds() < 1
+          || interval.toSeconds() > LogPlan.CUT_SECONDS_MAX)
+        throw new IllegalArgumentException(
+            "the cut interval must be a whole number of seconds from 1 to %d, not %s"
+                .formatted(LogPlan.CUT_SECONDS_MAX, cutInterval));
+      return Optional.of((int) interval.toSeconds());
+    }
+
+    private static long nextSize(long sizeBytes) {
+      return (Math.max(0, sizeBytes) / LogLayout.LOG_BLOCK + 1) * LogLayout.LOG_BLOCK;
+    }
+
+    private static void checkSize(String device, Long sizeBytes) {
+      if ((device == null) == (sizeBytes == null))
+        throw new IllegalArgumentException(
+            "specify either a size or a data device for a logged volume");
+      if (sizeBytes != null && (sizeBytes <= 0 || sizeBytes % LogLayout.LOG_BLOCK != 0))
+        throw new IllegalArgumentException(
+            "the size of a logged volume must be a multiple of %d (for example, %d); got %d"
+                .formatted(LogLayout.LOG_BLOCK, nextSize(sizeBytes), sizeBytes));
+    }
+
+    public AddVolumePlan.Wanted wanted() {
+      Optional<Place> place = Optional.ofNullable(device).map(it -> Place.parse("device", it));
+      Optional<AddVolumePlan.WantedLog> wantedLog =
+          kind == VolumeKind.PLAIN
+              ? Optional.empty()
+              : Optional.of(
+                  new AddVolumePlan.WantedLog(
+                      Optional.ofNullable(log),
+                      Optional.ofNullable(logBytes),
+                      Optional.ofNullable(tailBytes),
+                      Optional.ofNullable(onLogFull),
+                      cutSeconds(cutInterval),
+                      new Shipping(
+                          Objects.requireNonNullElse(proxies, List.of()),
+                          releaseOn,
+                          compression,
+                          Rate.bytesPerSecond(rateLimit),
+                          Rate.bytesPerSecond(diffRateLimit))));
+      return new AddVolumePlan.Wanted(
+          volume,
+          kind,
+          place.flatMap(Place::node),
+          place.map(Place::path),
+          Optional.ofNullable(sizeBytes),
+          wantedLog,
+          Optional.ofNullable(storage),
+          archives != null ? archives : archive != null ? List.of(archive) : List.of(),
+          Optional.ofNullable(copies),
+          Optional.ofNullable(spread));
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.ADD_VOLUME;
+    }
+
+    @Override
+    public String summary() {
+      String what = device == null ? sizeBytes + " bytes" : device;
+      return "add volume %s, %s, %s".formatted(volume, kind.word(), what);
+    }
+
+    /** The name of the step that adds the volume to the given server. */
+    public static String step(String server) {
+      return "add-volume/" + server;
+    }
+  }
+
+  /**
+   * @param archives archives that store the volume, primary first
+   * @param proxies proxies for its log; empty for a plain volume
+   */
+  record Result(
+      String volume,
+      VolumeKind kind,
+      long sizeBytes,
+      String device,
+      String storage,
+      List<String> archives,
+      List<String> proxies) {
+    static Result of(ProtectionRecord record) {
+      return new Result(
+          record.volume(),
+          record.kind(),
+          record.sizeBytes(),
+          record.device(),
+          record.storage(),
+          record.copies(),
+          record.shipping().map(Shipping::proxies).orElse(List.of()));
+    }
+  }
+
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+}

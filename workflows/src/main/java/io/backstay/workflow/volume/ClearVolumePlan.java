@@ -1,0 +1,139 @@
+package io.backstay.workflow.volume;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.policy.Plan;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * The servers from which a volume is removed, in order. Archives come first, so nothing is removed
+ * if one refuses (a held point, a missing grant). The storage server is next. Proxies come last,
+ * because incoming log data would recreate the volume there.
+ *
+ * @param servers the archives and the storage server, except those already cleared by an
+ *     interrupted run. All proxies are always included, because any proxy may still receive the log
+ *     until the storage server has removed the volume
+ * @param retired the volume's new record, if it keeps its points
+ */
+public record ClearVolumePlan(
+    Head head,
+    String volume,
+    String storage,
+    List<String> servers,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ProtectionRecord> retired)
+    implements Plan.Kept {
+  public ClearVolumePlan {
+    servers = List.copyOf(servers);
+  }
+
+  /**
+   * @param knowing names of the archives and storage servers that know the volume, and of all
+   *     proxies in the group
+   * @param left former archives of the volume that still have a copy
+   * @throws RefusedException {@code wrong-state} if a standby serves the volume
+   */
+  public static ClearVolumePlan choose(
+      Head head, ProtectionRecord record, Set<String> knowing, List<String> left)
+      throws RefusedException {
+    if (Names.isSetAside(record.volume()))
+      return new ClearVolumePlan(
+          head,
+          record.volume(),
+          record.storage(),
+          Stream.concat(left.stream(), record.copies().stream().filter(knowing::contains)).toList(),
+          Optional.empty());
+    requireAlone(record);
+    Stream<String> known =
+        Stream.concat(
+            left.stream(),
+            Stream.concat(record.copies().stream(), Stream.of(record.storage()))
+                .filter(knowing::contains));
+    Stream<String> proxies =
+        record.shipping().stream()
+            .flatMap(shipping -> shipping.allProxies().stream())
+            // A retired volume does not keep its proxies from leaving the group.
+            .filter(proxy -> record.retired().isEmpty() || knowing.contains(proxy));
+    return new ClearVolumePlan(
+        head,
+        record.volume(),
+        record.storage(),
+        Stream.concat(known, proxies).toList(),
+        Optional.empty());
+  }
+
+  /**
+   * Plans to retire a volume. Its proxies still deliver the changes that they hold.
+   *
+   * @param knowing names of the servers that know the volume
+   * @throws RefusedException see {@link #requireRetirable}
+   */
+  public static ClearVolumePlan retire(
+      Head head, ProtectionRecord record, Set<String> knowing, Instant now)
+      throws RefusedException {
+    requireRetirable(record);
+    return new ClearVolumePlan(
+        head,
+        record.volume(),
+        record.storage(),
+        record.storages().stream().filter(knowing::contains).toList(),
+        Optional.of(record.retired().isPresent() ? record : record.retiredAt(now)));
+  }
+
+  /**
+   * @throws RefusedException {@code unsupported} for a part of a virtual machine or a quarantined
+   *     copy, or {@code wrong-state} while a standby serves the volume
+   */
+  public static void requireRetirable(ProtectionRecord record) throws RefusedException {
+    requireAlone(record);
+    if (Names.isSetAside(record.volume()))
+      throw new RefusedException(
+          RefusalCode.UNSUPPORTED,
+          "%s is only a copy, and has no source".formatted(record.volume()));
+    if (record.source().machine().isPresent())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
+              .next("to stop its backups and keep its points, see: backstay vm exclude --help"));
+  }
+
+  /**
+   * Refuses if there is a standby. The standby must first be removed with a separate command, which
+   * prints where its data is.
+   *
+   * @throws RefusedException {@code wrong-state} while a standby serves the volume
+   */
+  public static void requireAlone(ProtectionRecord record) throws RefusedException {
+    if (record.standbys().isEmpty()) return;
+    String standby = record.standbys().getFirst().storage();
+    throw new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, "the volume has a standby")
+            .attempted("clear " + record.volume())
+            .found("%s serves it, too".formatted(standby))
+            .next(
+                "first run: backstay volume standby remove %s --on %s"
+                    .formatted(record.volume(), standby)));
+  }
+
+  @Override
+  public String server() {
+    return storage;
+  }
+
+  @Override
+  public String words() {
+    if (retired.isPresent())
+      return "release the source of %s on %s, and keep its points".formatted(volume, storage);
+    if (Names.isSetAside(volume))
+      return "delete %s at %s".formatted(volume, String.join(", ", servers));
+    return servers.isEmpty()
+        ? "%s no longer exists on any server: remove its record".formatted(volume)
+        : "clear %s on %s, then remove its record".formatted(volume, String.join(", ", servers));
+  }
+}

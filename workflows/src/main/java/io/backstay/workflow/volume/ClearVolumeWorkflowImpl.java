@@ -1,0 +1,61 @@
+package io.backstay.workflow.volume;
+
+import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.ReservationActivities;
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.RunSteps;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * Under a reservation, removes the volume from the archives, storage server and proxies. The record
+ * is deleted last, so a rerun can complete an interrupted run. To retire a volume, only the storage
+ * server removes it, and the record is updated instead.
+ */
+public final class ClearVolumeWorkflowImpl implements ClearVolumeWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.CLEAR_VOLUME);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    steps.awaitGrant();
+    Result result = steps.reserved(epoch -> clear(input, epoch));
+    steps.notes().over();
+    return result;
+  }
+
+  private Result clear(Input input, long epoch) {
+    ClearVolumePlan plan =
+        steps.plan(VolumePlanActivities.class, planner -> planner.planClearVolume(input));
+    Optional<String> data = Optional.empty();
+    Optional<Instant> until = Optional.empty();
+    long points = 0;
+    long bytes = 0;
+    for (String server : plan.servers()) {
+      Order order = steps.order(server, "clear-volume/" + server, epoch, input.work());
+      String doing = "clearing %s at %s".formatted(plan.volume(), server);
+      var cleared = steps.carryOut(order, doing, WorkResult.VolumeCleared.class);
+      points += cleared.pointsDestroyed();
+      bytes += cleared.bytesFreed();
+      data = data.or(cleared::data);
+      until = until.or(cleared::recoverableUntil);
+    }
+    if (Names.isSetAside(plan.volume()))
+      return new Result(plan.volume(), points, bytes, null, null);
+    if (plan.retired().isPresent()) {
+      Signed signed = steps.writeRecord(epoch, plan.retired().get());
+      for (String archive : plan.retired().get().copies()) steps.tell(archive, epoch, signed);
+      return new Result(plan.volume(), 0, 0, data.orElse(null), null);
+    }
+    String removing = "remove the record of " + plan.volume();
+    steps.notes().at(removing);
+    steps.send(
+        ReservationActivities.class,
+        removing,
+        catalog -> catalog.removeProtection(epoch, plan.volume()));
+    return new Result(plan.volume(), points, bytes, data.orElse(null), until.orElse(null));
+  }
+}

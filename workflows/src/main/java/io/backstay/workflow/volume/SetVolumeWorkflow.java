@@ -1,0 +1,102 @@
+package io.backstay.workflow.volume;
+
+import io.backstay.model.Compression;
+import io.backstay.model.Names;
+import io.backstay.model.OnLogFull;
+import io.backstay.model.OperationKind;
+import io.backstay.model.ReleaseOn;
+import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RunInput;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Changes a volume's device, or changes its log settings while the volume is in use (rule M3). */
+@WorkflowInterface
+public interface SetVolumeWorkflow {
+  String TYPE = "SetVolume";
+
+  /**
+   * A null field means no change. The fields are the same as in {@link AddVolumeWorkflow.Input}.
+   *
+   * @param rateLimit maximum rate of the log to the proxy; {@link #NONE} removes the limit
+   * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; same format
+   * @param device path of the source of a plain volume, or the new path of a logged volume's data
+   *     device, as [NODE:]/absolute/path; cannot be combined with other fields
+   */
+  record Input(
+      String volume,
+      List<String> proxies,
+      ReleaseOn releaseOn,
+      Compression compression,
+      String rateLimit,
+      String diffRateLimit,
+      String cutInterval,
+      OnLogFull onLogFull,
+      String device)
+      implements RunInput<Result> {
+    public static final String NONE = "none";
+
+    public Input {
+      Names.require("volume", volume);
+      proxies = AddVolumeWorkflow.Input.names("proxies", proxies);
+      limit(rateLimit);
+      limit(diffRateLimit);
+      AddVolumeWorkflow.Input.cutSeconds(cutInterval);
+      boolean log =
+          Stream.of(
+                  proxies, releaseOn, compression, rateLimit, diffRateLimit, cutInterval, onLogFull)
+              .anyMatch(Objects::nonNull);
+      if (device != null && log)
+        throw new IllegalArgumentException(
+            "'device' cannot be changed together with other settings: change the other"
+                + " settings afterwards");
+      if (device != null) Place.parse("device", device);
+      if (device == null && !log)
+        throw new IllegalArgumentException(
+            "nothing to change: specify at least one of proxies, releaseOn, compression,"
+                + " rateLimit, diffRateLimit, cutInterval, onLogFull, device");
+    }
+
+    private static Optional<Long> limit(String rate) {
+      return Optional.ofNullable(rate)
+          .map(text -> text.strip().equalsIgnoreCase(NONE) ? 0L : Rate.bytesPerSecond(text));
+    }
+
+    public VolumeSettings.Wanted wanted() {
+      return new VolumeSettings.Wanted(
+          Optional.ofNullable(proxies),
+          Optional.ofNullable(releaseOn),
+          Optional.ofNullable(compression),
+          limit(rateLimit),
+          limit(diffRateLimit),
+          AddVolumeWorkflow.Input.cutSeconds(cutInterval),
+          Optional.ofNullable(onLogFull));
+    }
+
+    @Override
+    public OperationKind kindOfRun() {
+      return OperationKind.SET_VOLUME;
+    }
+
+    @Override
+    public String summary() {
+      return device == null
+          ? "change the settings of " + volume
+          : "change the data path of %s to %s".formatted(volume, device);
+    }
+  }
+
+  /**
+   * @param version version of the volume's new record
+   * @param changes empty if nothing had to be changed
+   */
+  record Result(String volume, long version, List<VolumeSettings.Change> changes) {}
+
+  @WorkflowMethod(name = TYPE)
+  Result run(Input input);
+}

@@ -1,0 +1,58 @@
+package io.backstay.workflow.volume;
+
+import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.ReservationActivities;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.RunSteps;
+import io.temporal.failure.ApplicationFailure;
+
+/**
+ * Writes the record, then adds the volume to its archives and storage server. Each server finds the
+ * data that it retained. A rerun completes an interrupted run.
+ */
+public final class UndeleteWorkflowImpl implements UndeleteWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.ADD_VOLUME);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    UndeletePlan plan =
+        steps.plan(VolumePlanActivities.class, planner -> planner.planUndelete(input));
+    String writing = "write the record of " + plan.volume();
+    Signed signed =
+        steps.call(
+            ReservationActivities.class,
+            writing,
+            catalog -> catalog.adopt(plan.record(), plan.epoch()));
+    Result result = steps.reserved(epoch -> bringBack(plan, signed, epoch));
+    steps.notes().over();
+    return result;
+  }
+
+  private Result bringBack(UndeletePlan plan, Signed signed, long epoch) {
+    for (String archive : plan.archives()) add(archive, signed, epoch);
+    String storage = plan.record().storage();
+    if (plan.record().retired().isPresent())
+      return new Result(plan.volume(), plan.archives(), storage, "the volume is retired");
+    String trouble = null;
+    try {
+      add(storage, signed, epoch);
+    } catch (ApplicationFailure refused) {
+      if (RunSteps.isSuperseded(refused)) throw refused;
+      trouble =
+          refused.getOriginalMessage(); // The volume's device may be gone, but the points have been
+      // recovered.
+    }
+    return new Result(plan.volume(), plan.archives(), storage, trouble);
+  }
+
+  private void add(String server, Signed signed, long epoch) {
+    Order order =
+        steps.order(
+            server, AddVolumeWorkflow.Input.step(server), epoch, new Work.AddVolume(signed));
+    steps.carryOut(order, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
+  }
+}

@@ -1,0 +1,2 @@
+/** Workflows that add, change and delete volumes. */
+package io.backstay.workflow.volume;

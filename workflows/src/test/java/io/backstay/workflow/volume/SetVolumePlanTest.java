@@ -1,0 +1,197 @@
+package io.backstay.workflow.volume;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.Shipping;
+import io.backstay.model.VolumeKind;
+import io.backstay.policy.Plan;
+import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceFacts.Kind;
+import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** The next record of a volume; a pure function (rules F1, M3). */
+class SetVolumePlanTest {
+  private static final ProtectionRecord RECORD =
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(4096)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/log", 1 << 30, 1 << 26)))
+          .shipping(Optional.of(Shipping.by(List.of("p0", "p1"))))
+          .build();
+
+  private static CatalogView group() {
+    List<ServerRecord> proxies =
+        List.of("p0", "p1", "p2").stream()
+            .map(name -> new ServerRecord(name, Role.PROXY, "n0", name + ":1", ""))
+            .toList();
+    return Brief.catalogView(
+        new CatalogMark(new History("0000000a", List.of()), 1),
+        "g",
+        Instant.EPOCH,
+        proxies,
+        Map.of(),
+        Map.of(),
+        List.of());
+  }
+
+  private static Optional<Reply.VolumeFacts> at(long version) {
+    return Optional.of(
+        new Reply.VolumeFacts(
+            "vol0",
+            VolumeKind.LOGGED,
+            4096,
+            "TARGET",
+            version,
+            1,
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty()));
+  }
+
+  private static SetVolumePlan by(ProtectionRecord record, String... proxies)
+      throws RefusedException {
+    VolumeSettings.Wanted wanted =
+        new VolumeSettings.Wanted(
+            Optional.of(List.of(proxies)),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
+    return SetVolumePlan.choose(Plan.Head.now(true), group(), record, wanted, at(1));
+  }
+
+  private static Shipping shipping(SetVolumePlan plan) {
+    return plan.record().shipping().orElseThrow();
+  }
+
+  /** Rule X2: no other server has its data. */
+  @Test
+  void aRemovedProxyStaysListedBecauseItMayHaveDiffs() throws Exception {
+    SetVolumePlan without = by(RECORD, "p1");
+    assertThat(shipping(without).proxies()).containsExactly("p1");
+    assertThat(shipping(without).formerProxies()).containsExactly("p0");
+    assertThat(without.words()).isEqualTo("set proxy from p0, p1 to p1 of vol0");
+    SetVolumePlan another = by(without.record(), "p2");
+    assertThat(shipping(another).formerProxies()).containsExactly("p1", "p0");
+    SetVolumePlan back = by(another.record(), "p0", "p2");
+    assertThat(shipping(back).proxies()).containsExactly("p0", "p2");
+    assertThat(shipping(back).formerProxies()).containsExactly("p1");
+    assertThat(back.record().version()).isEqualTo(4);
+    assertThat(
+            ClearVolumePlan.choose(Plan.Head.now(true), back.record(), Set.of(), List.of())
+                .servers())
+        .containsExactly("p0", "p2", "p1");
+  }
+
+  @Test
+  void aDifferentOrderIsAChangeButTheSameOrderIsNot() throws Exception {
+    assertThat(by(RECORD, "p1", "p0").record().version()).isEqualTo(2);
+    assertThat(shipping(by(RECORD, "p1", "p0")).formerProxies()).isEmpty();
+    SetVolumePlan same = by(RECORD, "p0", "p1");
+    assertThat(same.known()).isTrue();
+    assertThat(same.words()).isEqualTo("vol0 already has these settings");
+    // An earlier run wrote the record and was then interrupted.
+    SetVolumePlan rest = by(by(RECORD, "p1").record(), "p1");
+    assertThat(rest.known()).isFalse();
+    assertThat(rest.changes()).isEmpty();
+    assertThat(rest.record().version()).isEqualTo(2);
+  }
+
+  @Test
+  void aVolumeThatItsStorageDoesNotKnowIsAddedFirst() {
+    VolumeSettings.Wanted nothing =
+        new VolumeSettings.Wanted(
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
+    assertThatThrownBy(() ->
+            SetVolumePlan.choose(Plan.Head.now(true), group(), RECORD, nothing, Optional.empty()))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining("the volume was not fully added");
+  }
+
+  private static final SourceIdentity DISK = new SourceIdentity("serial 1", "fs 1");
+
+  private static SetVolumePlan at(VolumeKind kind, SourceIdentity found, long sizeBytes)
+      throws RefusedException {
+    ProtectionRecord record =
+        kind == VolumeKind.LOGGED
+            ? RECORD.withSource("/dev/x", DISK)
+            : ProtectionRecord.builder()
+                .version(1)
+                .volume("vol0")
+                .kind(kind)
+                .sizeBytes(4096)
+                .device("/dev/x")
+                .storage("s0")
+                .archives(List.of("a0"))
+                .primary("a0")
+                .build()
+                .withSource("/dev/x", DISK);
+    DeviceFacts facts =
+        sizeBytes == 0
+            ? DeviceFacts.absent("/dev/y")
+            : new DeviceFacts("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
+    return SetVolumePlan.chooseDevice(
+        Plan.Head.now(true),
+        record,
+        "s0",
+        new Reply.DeviceFound(facts, found, Optional.empty()),
+        Map.of("s0", at(2).orElseThrow()),
+        Optional.empty());
+  }
+
+  private static RefusalCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {
+    try {
+      throw new AssertionError(at(kind, found, sizeBytes).words());
+    } catch (RefusedException e) {
+      return e.refusal().code();
+    }
+  }
+
+  /** Rule K10. */
+  @Test
+  void anyVolumeCanChangeItsPathButOnlyAPlainOneItsDevice() throws Exception {
+    SourceIdentity other = new SourceIdentity("serial 2", "fs 2");
+    SetVolumePlan moved = at(VolumeKind.LOGGED, DISK, 4096);
+    assertThat(moved.record().device()).isEqualTo("/dev/y");
+    assertThat(moved.record().version()).isEqualTo(3);
+    assertThat(at(VolumeKind.PLAIN, other, 8192).record().source()).isEqualTo(other);
+    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(RefusalCode.OTHER_SOURCE);
+    assertThat(refusal(VolumeKind.LOGGED, SourceIdentity.UNKNOWN, 4096))
+        .isEqualTo(RefusalCode.OTHER_SOURCE);
+    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(RefusalCode.SOURCE_SHORTER);
+    assertThat(refusal(VolumeKind.PLAIN, other, 0)).isEqualTo(RefusalCode.NOT_FOUND);
+  }
+}
