@@ -8,6 +8,8 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
 import io.backstay.wire.*;
+import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.ScrubFacts;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,6 +47,7 @@ final class MemoryServer {
   final Map<String, Reply.SpoolFacts> spools = new HashMap<>();
   final Map<String, Reply.ChainFacts> chains = new HashMap<>();
   final Map<String, String> damages = new HashMap<>();
+  final Map<String, ScrubFacts> scrubs = new HashMap<>();
   final Map<String, Long> storedBytes = new HashMap<>();
   final Map<String, Reply.RetentionFacts> retentions = new HashMap<>();
   final Set<String> written = new TreeSet<>();
@@ -480,7 +483,10 @@ final class MemoryServer {
                 volume.version(),
                 epochs.getOrDefault(volume.volume(), 0L),
                 List.of(),
-                List.of(),
+                Optional.ofNullable(scrubs.get(volume.volume()))
+                    .map(_ -> new ReportedProblem(ReportedProblem.Kind.DAMAGED, "an image"))
+                    .stream()
+                    .toList(),
                 Optional.ofNullable(logs.get(volume.volume())),
                 Optional.ofNullable(spools.get(volume.volume())),
                 Optional.of(
@@ -492,7 +498,7 @@ final class MemoryServer {
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),
                         retentions.getOrDefault(volume.volume(), Reply.RetentionFacts.NONE),
-                        Optional.empty()))))
+                        Optional.ofNullable(scrubs.get(volume.volume()))))))
         .toList();
   }
 

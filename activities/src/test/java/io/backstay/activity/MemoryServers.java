@@ -5,6 +5,7 @@ import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
 import io.backstay.seam.Time;
 import io.backstay.wire.*;
+import io.backstay.wire.ScrubFacts;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -188,6 +189,18 @@ public final class MemoryServers implements Servers {
   /** Marks data that the volume's new points need as damaged at the archive. */
   public synchronized void damage(String volume, String found) {
     server("a0").damages.put(volume, found);
+  }
+
+  /** A scrub of a0 has found damage that new points would need. */
+  public synchronized void scrubFindsDamage(String volume, Instant found) {
+    damage(volume, "an image");
+    var damage = new ScrubFacts.Damage(found, List.of("an image"), true);
+    server("a0").scrubs.put(volume, new ScrubFacts(found, Optional.of(damage)));
+  }
+
+  public synchronized void repairDamage(String volume) {
+    server("a0").damages.remove(volume);
+    server("a0").scrubs.remove(volume);
   }
 
   /** The disk space that the volume takes at a0. */

@@ -203,7 +203,35 @@ public record Problem(
       return name().startsWith("POOL_");
     }
 
-    static Kind of(Copy.Kind copy, Condition condition) {
+    /**
+     * Whether the problem may keep workflows from running, so that it must be repaired without one.
+     */
+    public boolean blocksWorkflows() {
+      return switch (this) {
+        case GROUP_STOPPED,
+            GROUP_DAMAGED,
+            CATALOG_AWAY,
+            CATALOG_LOST,
+            CATALOG_OLD,
+            NODE_AWAY,
+            NODE_BEHIND,
+            NODES_DIFFER,
+            OTHER_HISTORY,
+            SERVER_CRASHING,
+            WORKER_AWAY,
+            TEMPORAL_AWAY,
+            SUPERVISOR_AWAY,
+            RUN_STUCK,
+            DISK_FULL,
+            CERTIFICATE_EXPIRED,
+            SIMULATED_FAILURE ->
+            true;
+        default -> false;
+      };
+    }
+
+    /** The finding for a copy in this condition. */
+    public static Kind of(Copy.Kind copy, Condition condition) {
       return switch (copy) {
         case RECORD -> condition == Condition.AWAY ? CATALOG_AWAY : CATALOG_LOST;
         case SOURCE -> ofStorage(condition);

@@ -400,6 +400,14 @@ public final class VolumeDiagnosis {
         .flatMap(Reply.ArchiveFacts::damage);
   }
 
+  /** Whether the archive has lost diffs that it had stored. */
+  public boolean hasLostDiffs(String archive) {
+    return evidence
+        .at(archive)
+        .flatMap(facts -> facts.trouble(ReportedProblem.Kind.DIFFS_MISSING))
+        .isPresent();
+  }
+
   private long newest(String archive) {
     return evidence.at(archive).flatMap(Reply.VolumeFacts::newest).map(Point::gid).orElse(-1L);
   }

@@ -5,8 +5,11 @@ import static io.backstay.planning.PlanContext.chosen;
 import io.backstay.activity.ServerCalls;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.backup.BackupPlanActivities;
+import io.backstay.workflow.backup.CloseGapWorkflow;
+import io.backstay.workflow.backup.CloseGapWorkflow.GapState;
 import io.backstay.workflow.backup.CommonSnapshotPlan;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupPlan;
@@ -51,6 +54,17 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
   public CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input) {
     List<ProtectionRecord> records = input.names().stream().map(context::active).toList();
     return chosen(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
+  }
+
+  @Override
+  public GapState checkGap(CloseGapWorkflow.Input input) {
+    ProtectionRecord record = calls.volume(input.volume());
+    return calls
+        .ask(record.storage(), new Command.ListVolumes(input.volume()), Reply.Volumes.class)
+        .find(input.volume())
+        .filter(facts -> CloseGapWorkflow.Input.of(record, facts).equals(Optional.of(input)))
+        .map(facts -> facts.running().isEmpty() ? GapState.OPEN : GapState.BUSY)
+        .orElse(GapState.CLOSED);
   }
 
   private FullBackupPlan backup(String volume, String archive, String rateLimit) {

@@ -1,6 +1,5 @@
 package io.backstay.planning;
 
-import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.diagnosis.Choice;
 import io.backstay.diagnosis.Condition;
 import io.backstay.diagnosis.Conditions;
@@ -13,15 +12,17 @@ import io.backstay.diagnosis.Way;
 import io.backstay.diagnosis.Ways;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.Plan;
-import io.backstay.wire.Cbor;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.Procedure;
+import io.backstay.workflow.recovery.RecoveryAction;
 import io.backstay.workflow.recovery.RecoveryPlan;
+import io.backstay.workflow.recovery.RecoveryPlan.Cause;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses a recovery's next step, based on the diagnosis. Steps that can run now take priority over
@@ -43,43 +44,48 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
         continue;
       }
       RecoveryPlan next = next(copy);
-      if (next.step() != RecoveryPlan.Step.WAIT) return next;
+      if (next.action() != RecoveryAction.AWAIT_SERVER) return next;
       waiting.add(next);
     }
     if (!waiting.isEmpty()) return waiting.getFirst();
-    List<Problem> said = diagnosis.said();
-    for (Problem problem : said) {
-      Optional<RunInput<?>> run = run(problem.remedy());
-      if (run.isPresent() && !problem.remedy().needsApproval())
-        return plan(RecoveryPlan.Step.RUN, server(problem), found(problem), run, "");
+    List<Problem> reported = diagnosis.said();
+    for (Problem problem : reported) {
+      Optional<RunInput<?>> run = firstRun(problem.remedy());
+      if (run.isEmpty() || problem.remedy().needsApproval()) continue;
+      RecoveryAction action = RecoveryAction.of(run.get());
+      Procedure procedure =
+          action == RecoveryAction.RESIZE ? Procedure.SOURCE_GROWN : Procedure.DAMAGED_DATA;
+      return plan(procedure, action, cause(problem), run.get());
     }
-    for (Problem problem : said) {
+    for (Problem problem : reported) {
       if (NEVER_LEFT.contains(problem.kind()))
-        return plan(
-            RecoveryPlan.Step.GIVE_UP, server(problem), found(problem), Optional.empty(), "");
-      left.add(found(problem));
+        return plan(Procedure.NONE, RecoveryAction.FAIL, cause(problem), null);
+      left.add(cause(problem).description());
     }
     Optional<String> lacking = diagnosis.lacking().stream().findFirst();
     return new RecoveryPlan(
         head,
         record(),
-        lacking.isPresent() ? RecoveryPlan.Step.SETTLE : RecoveryPlan.Step.NOTHING,
-        lacking.orElse(""),
-        "",
-        "",
-        "",
-        Map.of(),
+        Procedure.NONE,
+        lacking.isPresent() ? RecoveryAction.AWAIT_CHANGES : RecoveryAction.NONE,
+        new Cause("", lacking.orElse(""), ""),
+        null,
+        false,
         "",
         fed(diagnosis.conditions()),
         left);
   }
 
-  private static String server(Problem problem) {
-    return problem.on().server().orElse("");
+  private static Cause cause(Problem problem) {
+    return new Cause(
+        problem.kind().word(),
+        problem.on().server().orElse(""),
+        String.join("; ", problem.evidence()));
   }
 
-  private static String found(Problem problem) {
-    return String.join("; ", problem.evidence());
+  private Cause cause(Copy copy, String server) {
+    Problem.Kind kind = Problem.Kind.of(copy.kind(), diagnosis.conditions().of(copy));
+    return new Cause(kind.word(), server, diagnosis.reason(copy));
   }
 
   private List<String> fed(Conditions conditions) {
@@ -120,66 +126,62 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
       boolean isLost = conditions.of(copy) != Condition.AWAY && otherwise.way() == Way.RESTORE;
       if (isHarmless || isLost) return step(copy, otherwise);
     }
-    return plan(RecoveryPlan.Step.WAIT, server, diagnosis.reason(copy), Optional.empty(), "");
+    return plan(Procedure.SERVER_DOWN, RecoveryAction.AWAIT_SERVER, cause(copy, server), null);
   }
 
   private RecoveryPlan step(Copy copy, Choice choice) {
+    var procedures =
+        new ProcedureChoice(
+            copy.kind(),
+            diagnosis.conditions().of(copy),
+            choice.way(),
+            copy.server().equals(record().primary()),
+            diagnosis.hasLostDiffs(copy.server()));
     String from = choice.from().server();
     boolean isReceiving = choice.way() == Way.SEND_AGAIN && diagnosis.isReceiving(from);
     if (isReceiving && copy.kind() != Copy.Kind.ARCHIVE)
-      return plan(RecoveryPlan.Step.RECEIVE, from, diagnosis.reason(copy), Optional.empty(), "");
+      return plan(Procedure.STORAGE_DATA_LOST, RecoveryAction.AWAIT_PROXY, cause(copy, from), null);
     Optional<String> damage = diagnosis.damage(from);
     // Replicating damaged data would be useless.
     if (choice.way() == Way.REPLICATE && damage.isPresent())
       return plan(
-          RecoveryPlan.Step.RUN,
-          from,
-          damage.get(),
-          Optional.of(
-              new FullBackupWorkflow.Input(record().volume(), null, record().unlessPrimary(from))),
-          "");
+          procedures.forAction(RecoveryAction.FULL_BACKUP),
+          RecoveryAction.FULL_BACKUP,
+          new Cause(Problem.Kind.ARCHIVE_DAMAGED.word(), from, damage.get()),
+          new FullBackupWorkflow.Input(record().volume(), null, record().unlessPrimary(from)));
     Remedy remedy = diagnosis.remedy(copy, choice);
-    Optional<RunInput<?>> run = run(remedy);
-    Way way = remedy.way();
-    boolean canAct = run.isPresent() || way == Way.SEND_AGAIN || way == Way.ACCEPT_LOSS;
-    RecoveryPlan.Step step =
-        !canAct
-            ? RecoveryPlan.Step.GIVE_UP
-            : way == Way.SEND_AGAIN
-                ? RecoveryPlan.Step.SEND_AGAIN
-                : way.needsApproval() ? RecoveryPlan.Step.ASK : RecoveryPlan.Step.RUN;
-    return plan(step, copy.server(), diagnosis.reason(copy), run, remedy.loses());
+    Optional<RunInput<?>> run = firstRun(remedy);
+    RecoveryAction action =
+        switch (remedy.way()) {
+          case SEND_AGAIN -> RecoveryAction.RESEND;
+          case ACCEPT_LOSS -> RecoveryAction.ACCEPT_LOSS;
+          default -> run.map(RecoveryAction::of).orElse(RecoveryAction.FAIL);
+        };
+    return new RecoveryPlan(
+        head,
+        record(),
+        procedures.forAction(action),
+        action,
+        cause(copy, copy.server()),
+        run.orElse(null),
+        action != RecoveryAction.FAIL && remedy.way().needsApproval(),
+        remedy.loses(),
+        List.of(),
+        List.of());
   }
 
   /** Returns only the first step, because the volume is re-examined after each step. */
-  private static Optional<RunInput<?>> run(Remedy remedy) {
+  private static Optional<RunInput<?>> firstRun(Remedy remedy) {
     return remedy.steps().stream()
         .findFirst()
         .filter(Step.Run.class::isInstance)
         .map(step -> ((Step.Run) step).input());
   }
 
+  /** A step that loses nothing. */
   private RecoveryPlan plan(
-      RecoveryPlan.Step step,
-      String server,
-      String reason,
-      Optional<RunInput<?>> run,
-      String loses) {
-    Map<String, Object> fields =
-        run.<Map<String, Object>>map(value ->
-                Cbor.json().convertValue(value, new TypeReference<Map<String, Object>>() {}))
-            .orElse(Map.of());
+      Procedure procedure, RecoveryAction action, Cause cause, @Nullable RunInput<?> run) {
     return new RecoveryPlan(
-        head,
-        record(),
-        step,
-        server,
-        reason,
-        run.map(RunInput::workflowType).orElse(""),
-        run.map(RunInput::summary).orElse(""),
-        fields,
-        loses,
-        List.of(),
-        List.of());
+        head, record(), procedure, action, cause, run, false, "", List.of(), List.of());
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.planning;
 
 import io.backstay.activity.TemporalOutage;
 import io.backstay.seam.Time;
+import io.backstay.workflow.recovery.RecoveryAction;
 import io.backstay.workflow.recovery.RecoveryPlan;
 import io.temporal.activity.Activity;
 import io.temporal.activity.ActivityExecutionContext;
@@ -21,16 +22,21 @@ public record RecoveryWait(Time time, Supplier<RecoveryPlan> planning) {
   /** Number of heartbeats between two plans. */
   private static final int BEATS = 4;
 
+  /** Most waits are short, so during this time there is a new plan every second. */
+  private static final Duration EARLY = Duration.ofSeconds(20);
+
   /** Returns the total duration of all attempts. */
   public Duration whileSame(RecoveryPlan plan, Duration atMost) {
     ActivityExecutionContext context = Activity.getExecutionContext();
-    int beats = plan.step() == RecoveryPlan.Step.SETTLE ? 1 : BEATS;
+    int beats = plan.action() == RecoveryAction.AWAIT_CHANGES ? 1 : BEATS;
     Duration waited = context.getHeartbeatDetails(Duration.class).orElse(Duration.ZERO);
     try {
       while (waited.compareTo(atMost) < 0) {
-        for (int beat = 0; beat < beats; beat++) {
-          time.sleep(BEAT);
-          waited = waited.plus(BEAT);
+        boolean isEarly = waited.compareTo(EARLY) < 0;
+        Duration pause = isEarly ? Duration.ofSeconds(1) : BEAT;
+        for (int beat = 0; beat < (isEarly ? 1 : beats); beat++) {
+          time.sleep(pause);
+          waited = waited.plus(pause);
           context.heartbeat(waited);
         }
         if (!isStill(plan)) return waited;

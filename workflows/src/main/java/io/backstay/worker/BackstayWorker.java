@@ -6,6 +6,7 @@ import com.uber.m3.tally.ScopeCloseException;
 import io.backstay.activity.ShortActivities;
 import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
+import io.backstay.planning.GroupDiagnoser;
 import io.backstay.seam.Gate;
 import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
@@ -94,7 +95,11 @@ public final class BackstayWorker implements AutoCloseable {
   private volatile Optional<String> trouble = Optional.of("not connected yet");
 
   private BackstayWorker(
-      WorkerSettings settings, Servers servers, MeterRegistry registry, Time time) {
+      WorkerSettings settings,
+      Servers servers,
+      GroupDiagnoser diagnoser,
+      MeterRegistry registry,
+      Time time) {
     this.settings = settings;
     this.time = time;
     this.closing = time.gate();
@@ -113,8 +118,8 @@ public final class BackstayWorker implements AutoCloseable {
         new Schedules(new CatalogSchedules(servers), new TemporalSchedules(namespace, time), time);
     this.late = new LateVolumes(servers, registry, time);
     this.sources = new SourceVerifier(servers, Runs.on(namespace, time)::start);
-    this.gaps = new GapBackups(servers, Runs.on(namespace, time)::start);
-    this.repairs = new DamageRepairs(servers, Runs.on(namespace, time)::start, time);
+    this.gaps = new GapBackups(servers, Runs.on(namespace, time));
+    this.repairs = new DamageRepairs(servers, Runs.on(namespace, time), time);
     this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);
     this.failover =
         new PrimaryFailover(servers, PrimaryFailover.through(Runs.on(namespace, time)), time);
@@ -123,13 +128,18 @@ public final class BackstayWorker implements AutoCloseable {
     this.factory = WorkerFactory.newInstance(client(), factoryOptions(time, keeper));
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
     Registration.workflows(worker);
-    Registration.activities(worker, servers, open.holders(), () -> searchable, registry, time);
+    Registration.activities(
+        worker, servers, open.holders(), diagnoser, () -> searchable, registry, time);
   }
 
   /** Returns immediately; {@link #trouble} says whether the connection works. */
   public static BackstayWorker start(
-      WorkerSettings settings, Servers servers, MeterRegistry registry, Time time) {
-    BackstayWorker worker = new BackstayWorker(settings, servers, registry, time);
+      WorkerSettings settings,
+      Servers servers,
+      GroupDiagnoser diagnoser,
+      MeterRegistry registry,
+      Time time) {
+    BackstayWorker worker = new BackstayWorker(settings, servers, diagnoser, registry, time);
     time.fork("connect to Temporal", worker::work);
     return worker;
   }

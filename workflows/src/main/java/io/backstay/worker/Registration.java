@@ -13,6 +13,8 @@ import io.backstay.activity.StallAlarms;
 import io.backstay.planning.BackupPlanActivitiesImpl;
 import io.backstay.planning.BatchPlanActivitiesImpl;
 import io.backstay.planning.DqlitePlanActivitiesImpl;
+import io.backstay.planning.GroupDiagnoser;
+import io.backstay.planning.GroupRecoveryActivitiesImpl;
 import io.backstay.planning.PlacementPlanActivitiesImpl;
 import io.backstay.planning.PlanContext;
 import io.backstay.planning.PointPlanActivitiesImpl;
@@ -55,6 +57,7 @@ final class Registration {
       Worker worker,
       Servers servers,
       Holders holders,
+      GroupDiagnoser diagnoser,
       BooleanSupplier searchable,
       MeterRegistry metrics,
       Time time) {
@@ -80,6 +83,7 @@ final class Registration {
         new RestorePlanActivitiesImpl(plans),
         new VerificationPlanActivitiesImpl(plans),
         new VolumePlanActivitiesImpl(plans),
+        new GroupRecoveryActivitiesImpl(calls, diagnoser, time),
         new RoundActivitiesImpl(time));
   }
 }

@@ -1,8 +1,11 @@
 package io.backstay.worker;
 
+import io.backstay.activity.TemporalOutage;
+import io.backstay.model.RefusedException;
 import io.backstay.policy.RoundId;
 import io.backstay.policy.Turns;
 import io.backstay.seam.Time;
+import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RoundActivities;
 import io.grpc.Status;
@@ -11,9 +14,11 @@ import io.temporal.activity.Activity;
 import io.temporal.api.workflow.v1.WorkflowExecutionInfo;
 import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionRequest;
 import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionResponse;
+import io.temporal.client.ActivityCanceledException;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowException;
 import io.temporal.client.WorkflowNotFoundException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,6 +34,8 @@ record RoundActivitiesImpl(Time time) implements RoundActivities {
 
   /** Earlier rounds to check. A few suffice, because each takes over its predecessor's queue. */
   private static final int EARLIER_MAX = 3;
+
+  private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(3);
 
   @Override
   public Takeover takeOver(long startedMillis) {
@@ -82,6 +89,29 @@ record RoundActivitiesImpl(Time time) implements RoundActivities {
       return true;
     } catch (WorkflowNotFoundException e) {
       return false;
+    }
+  }
+
+  @Override
+  public String awaitRun(String workflowId) {
+    Runs runs =
+        Runs.on(client().getWorkflowServiceStubs(), client().getOptions().getNamespace(), time);
+    try {
+      RunKey run = runs.find(workflowId);
+      Optional<Outcome> outcome;
+      while ((outcome = runs.await(run, HEARTBEAT_INTERVAL)).isEmpty())
+        Activity.getExecutionContext().heartbeat(null);
+      return switch (outcome.get()) {
+        case Outcome.Completed _ -> "";
+        case Outcome.Failed failed -> failed.refusal().message();
+        case Outcome.Cancelled _, Outcome.Terminated _ -> "it was cancelled";
+      };
+    } catch (RefusedException e) {
+      return "its outcome is unknown: " + e.getMessage();
+    } catch (ActivityCanceledException e) {
+      throw TemporalOutage.or(e, workflowId + " is still running");
+    } catch (UnreachableException e) {
+      throw Activity.wrap(e);
     }
   }
 

@@ -16,6 +16,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.WorkflowExecution;
 import io.temporal.api.enums.v1.WorkflowIdConflictPolicy;
+import io.temporal.api.enums.v1.WorkflowIdReusePolicy;
 import io.temporal.api.workflowservice.v1.DescribeNamespaceRequest;
 import io.temporal.api.workflowservice.v1.RequestCancelWorkflowExecutionRequest;
 import io.temporal.client.WorkflowClient;
@@ -302,6 +303,28 @@ public final class Runs implements AutoCloseable {
         .map(found -> found.began().getMemo().getFieldsMap().get(MEMO_CALLER))
         .filter(json -> json.getData().toStringUtf8().contains(caller))
         .flatMap(_ -> run);
+  }
+
+  /**
+   * Takes the operator's task of a group recovery that has just started; empty if it offers none.
+   */
+  public Optional<OperatorTask> claimOperatorTask(RunKey run) {
+    return OperatorTask.claim(temporal, namespace, run.workflowId(), time);
+  }
+
+  /**
+   * Starts a run, unless Temporal knows one with its id, even one that has ended. Returns whether
+   * it did.
+   */
+  boolean startOnce(RunInput<?> input) throws RefusedException, UnreachableException {
+    requireOwnNamespace();
+    requireStaying(input);
+    return begin(
+            input,
+            options(input, input.workflowId(), "a worker")
+                .setWorkflowIdReusePolicy(
+                    WorkflowIdReusePolicy.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE))
+        .isPresent();
   }
 
   private static WorkflowOptions.Builder options(

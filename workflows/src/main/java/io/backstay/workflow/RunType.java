@@ -1,5 +1,7 @@
 package io.backstay.workflow;
 
+import io.backstay.workflow.backup.CloseGapWorkflow;
+import io.backstay.workflow.backup.CloseGapWorkflowImpl;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.CommonSnapshotWorkflowImpl;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -29,8 +31,12 @@ import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import io.backstay.workflow.pool.CheckObjectsWorkflowImpl;
 import io.backstay.workflow.recovery.HealWorkflow;
 import io.backstay.workflow.recovery.HealWorkflowImpl;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
+import io.backstay.workflow.recovery.RecoverGroupWorkflowImpl;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflowImpl;
+import io.backstay.workflow.recovery.RepairDamageWorkflow;
+import io.backstay.workflow.recovery.RepairDamageWorkflowImpl;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflowImpl;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
@@ -95,6 +101,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
           new RunType(ChangeStandbyWorkflow.Input.class, ChangeStandbyWorkflowImpl.class),
           new RunType(CheckObjectsWorkflow.Input.class, CheckObjectsWorkflowImpl.class),
           new RunType(ClearVolumeWorkflow.Input.class, ClearVolumeWorkflowImpl.class),
+          new RunType(CloseGapWorkflow.Input.class, CloseGapWorkflowImpl.class),
           new RunType(CommonSnapshotWorkflow.Input.class, CommonSnapshotWorkflowImpl.class),
           new RunType(DeletePointWorkflow.Input.class, DeletePointWorkflowImpl.class),
           new RunType(DrainWorkflow.Input.class, DrainWorkflowImpl.class),
@@ -107,8 +114,10 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
           new RunType(MergeWorkflow.Input.class, MergeWorkflowImpl.class),
           new RunType(NewCopiesWorkflow.Input.class, NewCopiesWorkflowImpl.class),
           new RunType(NewCopyWorkflow.Input.class, NewCopyWorkflowImpl.class),
+          new RunType(RecoverGroupWorkflow.Input.class, RecoverGroupWorkflowImpl.class),
           new RunType(RecoverWorkflow.Input.class, RecoverWorkflowImpl.class),
           new RunType(RecoverRaftWorkflow.Input.class, RecoverRaftWorkflowImpl.class),
+          new RunType(RepairDamageWorkflow.Input.class, RepairDamageWorkflowImpl.class),
           new RunType(ReplicateWorkflow.Input.class, ReplicateWorkflowImpl.class),
           new RunType(ResizeWorkflow.Input.class, ResizeWorkflowImpl.class),
           new RunType(RestoreWorkflow.Input.class, RestoreWorkflowImpl.class),

@@ -13,8 +13,10 @@ import io.backstay.policy.Plan;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.Procedure;
+import io.backstay.workflow.recovery.RecoveryAction;
 import io.backstay.workflow.recovery.RecoveryPlan;
-import io.backstay.workflow.recovery.RecoveryPlan.Step;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -85,34 +87,35 @@ class RecoveryChoiceTest {
   @Test
   void aDamagedArchiveIsHealedByAnother() {
     RecoveryPlan plan = next(List.of("a0", "a1"));
-    assertThat(plan.step()).isEqualTo(Step.RUN);
-    assertThat(plan.run()).isEqualTo("Heal");
-    assertThat(plan.finding()).isEqualTo("stored data on a0 is damaged");
-    assertThat(plan.input()).containsEntry("archive", "a0");
+    assertThat(plan.procedure()).isEqualTo(Procedure.DAMAGED_DATA);
+    assertThat(plan.action()).isEqualTo(RecoveryAction.HEAL);
+    assertThat(plan.cause().description()).isEqualTo("stored data on a0 is damaged");
+    assertThat(plan.run()).isEqualTo(new HealWorkflow.Input("vol0", "a0", null));
   }
 
   @Test
   void aDamagedArchiveIsComparedWithTheSourceIfThereIsNoOther() {
     RecoveryPlan plan = next(List.of("a0"));
-    assertThat(plan.step()).isEqualTo(Step.RUN);
-    assertThat(plan.run()).isEqualTo("HashBackup");
+    assertThat(plan.procedure()).isEqualTo(Procedure.DAMAGED_DATA);
+    assertThat(plan.action()).isEqualTo(RecoveryAction.HASH_BACKUP);
   }
 
   /** Otherwise a recovery would report "protected again" while the diagnosis still finds damage. */
   @Test
   void damageThatNoOtherArchiveCouldHealNeedsAFullBackup() {
     RecoveryPlan plan = next(List.of("a0", "a1"), ReportedProblem.Kind.NOT_HEALED);
-    assertThat(plan.step()).isEqualTo(Step.RUN);
-    assertThat(plan.run()).isEqualTo("FullBackup");
+    assertThat(plan.procedure()).isEqualTo(Procedure.DAMAGED_DATA);
+    assertThat(plan.action()).isEqualTo(RecoveryAction.FULL_BACKUP);
   }
 
   @Test
   void anArchiveWithoutPointsHealsNothing() {
-    assertThat(next(List.of("a0", "a2")).run()).isNotEqualTo("Heal");
+    assertThat(next(List.of("a0", "a2")).action()).isNotEqualTo(RecoveryAction.HEAL);
   }
 
   @Test
   void unreadableFilesDoNotCountAsSuccess() {
-    assertThat(next(List.of("a0"), ReportedProblem.Kind.UNREADABLE).step()).isEqualTo(Step.GIVE_UP);
+    assertThat(next(List.of("a0"), ReportedProblem.Kind.UNREADABLE).action())
+        .isEqualTo(RecoveryAction.FAIL);
   }
 }

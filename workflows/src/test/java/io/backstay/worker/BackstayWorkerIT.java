@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,6 +56,7 @@ class BackstayWorkerIT {
         new WorkerSettings(
             access, "demo", "g0", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER),
         servers,
+        List::of,
         new SimpleMeterRegistry(),
         time);
   }

@@ -6,6 +6,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -48,7 +49,7 @@ final class GroupAtRealTemporal implements AutoCloseable {
   }
 
   void startWorker() {
-    worker = BackstayWorker.start(settings, servers, metrics, time);
+    worker = BackstayWorker.start(settings, servers, List::of, metrics, time);
   }
 
   BackstayWorker worker() {

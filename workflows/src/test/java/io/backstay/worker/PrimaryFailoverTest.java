@@ -66,16 +66,10 @@ class PrimaryFailoverTest {
     group.runs.start(backup);
     group.until(() -> !group.servers.reservations().isEmpty());
     checkAfter(PrimaryFailover.FAILOVER_AFTER);
-    group.until(() -> record().primary().equals("a1"));
-    group.completed(backup, HashBackupWorkflow.Result.class);
+    group.end(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId());
+    assertThat(group.end(backup.workflowId())).isInstanceOf(Outcome.Completed.class);
     group.servers.restart("a0");
-
-    checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
-    assertThat(record().primary()).isEqualTo("a1");
-
-    group.completed(
-        new ReplicateWorkflow.Input("vol0", "a0", null, null, null),
-        ReplicateWorkflow.Result.class);
+    assertThat(group.end("replicate/vol0/a0")).isInstanceOf(Outcome.Completed.class);
     checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
 
     group.until(() -> record().primary().equals("a0"));

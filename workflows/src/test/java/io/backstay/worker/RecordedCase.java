@@ -4,6 +4,10 @@ import static io.backstay.worker.Scenario.ADD_VOLUME;
 import static io.backstay.worker.Scenario.FULL_BACKUP;
 
 import io.backstay.activity.DqliteDirectories;
+import io.backstay.diagnosis.Copy;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Way;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -11,6 +15,7 @@ import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.RunStatus;
+import io.backstay.workflow.recovery.OperatorActivities;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.time.Duration;
 import java.time.Instant;
@@ -89,12 +94,42 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
           new RecordedCase("not-awaited", List.of(Scenario.SNAPSHOT), RecordedCase::notAwaited),
           new RecordedCase("already-running", List.of(FULL_BACKUP), RecordedCase::alreadyRunning),
           new RecordedCase("undone", List.of(ADD_VOLUME), RecordedCase::undone),
+          new RecordedCase("completed", List.of(Scenario.RECOVER_GROUP), RecordedCase::attended),
+          new RecordedCase("completed", List.of(Scenario.REPAIR_DAMAGE), RecordedCase::healed),
           new RecordedCase("completed", RAFT, answered(true, RecordedCase::begun)),
           new RecordedCase("retried", RAFT, answered(true, RecordedCase::eachCallFailsOnce)),
           new RecordedCase("refused", RAFT, answered(false, RecordedCase::begun)),
           new RecordedCase("cancelled", RAFT, RecordedCase::cancelledUnanswered));
 
   private static void completed(TestGroup group, Scenario scenario) throws Exception {
+    group.await(group.begin(scenario.input()));
+  }
+
+  /** A command takes the operator's steps, and one volume needs a recovery. */
+  private static void attended(TestGroup group, Scenario scenario) throws Exception {
+    group.servers.giveUpLog("log0", 7, Instant.now());
+    var log =
+        new Problem.Subject(
+            Optional.of("log0"), Optional.of("s0"), Optional.empty(), Optional.of(Copy.Kind.LOG));
+    group.diagnoser =
+        () ->
+            List.of(
+                new Problem(
+                    Problem.Kind.LOG_OVERFLOW, log, "discarded", Remedy.harmless(Way.HASH_BACKUP)));
+    Started started = group.begin(scenario.input());
+    try (OperatorTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
+      task.complete(new OperatorActivities.Repairs(List.of("backstay up"), false, List.of()));
+    }
+    group.await(started);
+  }
+
+  private static void healed(TestGroup group, Scenario scenario) throws Exception {
+    group.servers.scrubFindsDamage("vol0", Instant.EPOCH);
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.Start) group.servers.repairDamage("vol0");
+        },
+        (_, _, _) -> {});
     group.await(group.begin(scenario.input()));
   }
 

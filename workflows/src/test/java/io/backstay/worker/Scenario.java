@@ -25,7 +25,9 @@ import io.backstay.workflow.placement.NewCopyWorkflow;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.recovery.RepairDamageWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import io.backstay.workflow.restore.RestoreDrillWorkflow;
@@ -48,6 +50,7 @@ import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Predicate;
@@ -376,6 +379,20 @@ record Scenario(
       new Scenario(
           "recover-raft",
           new RecoverRaftWorkflow.Input("lxd", new DqliteDirectories(RAFT_NODES).nodes()),
+          _ -> true,
+          _ -> true);
+
+  static final Scenario RECOVER_GROUP =
+      new Scenario(
+          "recover-group",
+          new RecoverGroupWorkflow.Input(null, null),
+          RECOVER.done(),
+          RECOVER.undone());
+
+  static final Scenario REPAIR_DAMAGE =
+      new Scenario(
+          "repair-damage",
+          new RepairDamageWorkflow.Input("vol0", "a0", Instant.EPOCH),
           _ -> true,
           _ -> true);
 

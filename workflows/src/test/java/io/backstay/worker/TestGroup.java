@@ -13,6 +13,7 @@ import io.backstay.model.LogPlan;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Standby;
+import io.backstay.planning.GroupDiagnoser;
 import io.backstay.seam.Time;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.Attributes;
@@ -34,8 +35,11 @@ import io.temporal.api.common.v1.Payload;
 import io.temporal.api.common.v1.Payloads;
 import io.temporal.api.common.v1.WorkflowType;
 import io.temporal.api.enums.v1.IndexedValueType;
+import io.temporal.api.history.v1.HistoryEvent;
 import io.temporal.api.sdk.v1.WorkflowMetadata;
 import io.temporal.api.taskqueue.v1.TaskQueue;
+import io.temporal.api.testservice.v1.TestServiceGrpc;
+import io.temporal.api.testservice.v1.UnlockTimeSkippingRequest;
 import io.temporal.api.workflowservice.v1.StartWorkflowExecutionRequest;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowClientOptions;
@@ -52,6 +56,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -60,10 +65,17 @@ import java.util.function.Function;
 final class TestGroup implements AutoCloseable {
   static final Duration LONG_ENOUGH = Duration.ofSeconds(120);
 
+  /** Gives an unlocked timer the time to fire, because one release too many is an error. */
+  private static final int POLLS_PER_UNLOCK = 40;
+
   final QuickTime time;
   final MemoryServers servers;
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   final Runs runs;
+
+  /** What a group recovery finds. */
+  volatile GroupDiagnoser diagnoser = List::of;
+
   private final TestWorkflowEnvironment temporal;
   private final boolean own;
   private final String namespace;
@@ -306,6 +318,33 @@ final class TestGroup implements AutoCloseable {
     return await(started);
   }
 
+  /**
+   * Waits for a run that somebody else has started, and skips its timers. The test server keeps
+   * time locked after a child workflow has failed, so all locks are released while the run sleeps.
+   */
+  Outcome end(String workflowId) throws UnreachableException, RefusedException {
+    var clock = TestServiceGrpc.newBlockingStub(temporal.getWorkflowServiceStubs().getRawChannel());
+    AtomicInteger polls = new AtomicInteger();
+    until(() -> {
+      HistoryEvent last = client().fetchHistory(workflowId).getLastEvent();
+      boolean isAsleep = last.hasTimerStartedEventAttributes();
+      if (!isAsleep) polls.set(0);
+      else if (polls.incrementAndGet() % POLLS_PER_UNLOCK == 0)
+        clock.unlockTimeSkipping(UnlockTimeSkippingRequest.getDefaultInstance());
+      return last.hasWorkflowExecutionCompletedEventAttributes()
+          || last.hasWorkflowExecutionFailedEventAttributes();
+    });
+    return await(new Started(runs.find(workflowId), Started.How.ATTACHED, ""));
+  }
+
+  /** How long a finished run took on Temporal's clock. */
+  Duration duration(String workflowId) {
+    var events = client().fetchHistory(workflowId).getEvents();
+    return Duration.ofSeconds(
+        events.getLast().getEventTime().getSeconds()
+            - events.getFirst().getEventTime().getSeconds());
+  }
+
   /** Sends a progress update to the run, as its activities do. */
   void tell(Started started, StepNews news) {
     client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", news);
@@ -411,7 +450,14 @@ final class TestGroup implements AutoCloseable {
               Runs.TASK_QUEUE,
               BackstayWorker.workerOptions(WorkerSettings.TemporalKind.TEST_SERVER));
       Registration.workflows(worker);
-      Registration.activities(worker, servers, holders.apply(stubs), () -> true, metrics, time);
+      Registration.activities(
+          worker,
+          servers,
+          holders.apply(stubs),
+          () -> diagnoser.diagnose(),
+          () -> true,
+          metrics,
+          time);
       factory.start();
     }
 

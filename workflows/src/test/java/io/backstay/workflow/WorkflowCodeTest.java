@@ -31,9 +31,9 @@ class WorkflowCodeTest {
    */
   private static final Pattern ALLOWED =
       Pattern.compile(
-          "io\\.backstay\\.(model|policy|workflow)\\..*"
+          "io\\.backstay\\.(model|policy|workflow)\\..*|io\\.backstay\\.wire\\.Reply"
               + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|RefusalFailure|StepNews)"
-              + "|io\\.temporal\\.(workflow|failure)\\..*"
+              + "|io\\.temporal\\.((workflow|failure)\\..*|client\\.WorkflowExecutionAlreadyStarted)"
               + "|io\\.temporal\\.activity\\.(ActivityOptions|ActivityCancellationType)"
               + "|io\\.temporal\\.common\\.(RetryOptions|converter\\.EncodedValues)"
               + "|java\\.time\\.(Duration|Instant)|java\\.util\\.(\\w+|(function|stream)\\.\\w+)"

@@ -11,6 +11,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.DurationText;
 import io.backstay.policy.PointSource;
+import io.backstay.workflow.backup.CloseGapWorkflow;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
@@ -24,7 +25,9 @@ import io.backstay.workflow.placement.NewCopyWorkflow;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import io.backstay.workflow.recovery.HealWorkflow;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
+import io.backstay.workflow.recovery.RepairDamageWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import io.backstay.workflow.restore.RestoreDrillWorkflow;
@@ -143,6 +146,14 @@ public final class ResultTexts {
                       r.pointsDestroyed(),
                       seconds(r.seconds()));
           case RecoverWorkflow.Result r -> text(r);
+          case RecoverGroupWorkflow.Result r -> text(r);
+          case RepairDamageWorkflow.Result r ->
+              "%s: new restore points on %s are intact again".formatted(r.volume(), r.archive());
+          case CloseGapWorkflow.Result r ->
+              r.volume()
+                  + (r.backupStarted()
+                      ? ": a hash backup has started"
+                      : ": another run closes the gap");
           case RecoverRaftWorkflow.Result r -> text(r);
           case ReplicateWorkflow.Result r -> text(r);
           case ResizeWorkflow.Result r ->
@@ -359,6 +370,32 @@ public final class ResultTexts {
             + (Boolean.TRUE.equals(r.proven())
                 ? "; gid %d matches the source".formatted(r.gid())
                 : ""));
+    return Quantity.times(String.join("\n", lines));
+  }
+
+  private static String text(RecoverGroupWorkflow.Result r) {
+    List<String> lines = new ArrayList<>();
+    r.steps().forEach(step -> lines.add("- " + step));
+    r.lost().forEach(lost -> lines.add("lost: " + lost));
+    r.warnings().forEach(warning -> lines.add("! " + warning));
+    if (!r.recovered().isEmpty())
+      lines.add(
+          "%s %s protected again%s"
+              .formatted(
+                  Names.some(r.recovered()),
+                  r.recovered().size() == 1 ? "is" : "are",
+                  Boolean.TRUE.equals(r.proven())
+                      ? "; gid %d matches the source".formatted(r.gid())
+                      : ""));
+    r.failed().forEach(failure -> lines.add("failed: " + failure));
+
+    if (r.needsOperator())
+      lines.add("the remaining steps are manual; to see them: backstay doctor");
+    else if (r.recovered().isEmpty())
+      lines.add(
+          r.steps().isEmpty()
+              ? "nothing to do"
+              : "the servers are working again, and no volumes need repair");
     return Quantity.times(String.join("\n", lines));
   }
 

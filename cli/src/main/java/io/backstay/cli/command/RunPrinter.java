@@ -12,6 +12,7 @@ import io.backstay.workflow.placement.DrainWorkflow;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.pool.CheckObjectsWorkflow;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.io.IOException;
 
@@ -58,6 +59,7 @@ public record RunPrinter(Shell shell) implements Follower {
         .output()
         .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
     return switch (run.result()) {
+      case RecoverGroupWorkflow.Result result when result.needsOperator() -> Failure.EXIT_FINDINGS;
       case VerifySourceWorkflow.Result result when !result.proven() -> Failure.EXIT_PARTIAL;
       case NewCopiesWorkflow.Result result
           when !result.failed().isEmpty() || !result.waiting().isEmpty() ->

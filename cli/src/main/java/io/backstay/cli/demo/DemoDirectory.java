@@ -184,7 +184,8 @@ public final class DemoDirectory implements Closeable {
   }
 
   /** Called when the demo ends or is interrupted with Ctrl-C. */
-  private void clear() {
+  private synchronized void clear() {
+    if (!Files.exists(directory)) return; // Both the interrupted demo and the exit hook get here.
     try {
       remove(shell, directory);
     } catch (IOException e) {

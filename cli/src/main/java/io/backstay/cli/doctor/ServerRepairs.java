@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /**
  * Performs the steps that restart servers.
@@ -30,17 +29,9 @@ import java.util.stream.Collectors;
 record ServerRepairs(Shell shell, boolean agreed) {
 
   /**
-   * Repairs servers. 'up' waits for all servers, so it runs only once, as the last step. By then,
-   * hung servers have been dealt with, and it is known which servers must start without their
-   * files.
-   *
-   * @return the commands that were run
+   * The steps, in order. Asks for confirmation before a server is started without its files. 'up'
+   * waits for all servers, so it runs only once, as the last step.
    */
-  List<String> repair(Diagnosis found) throws RefusedException, IOException, InterruptedException {
-    return take(plan(found));
-  }
-
-  /** The steps, in order. Asks for confirmation before a server is started without its files. */
   Set<Step> plan(Diagnosis found) throws RefusedException, IOException {
     Set<Step> steps = new LinkedHashSet<>();
     Set<String> replaced = new TreeSet<>();
@@ -61,7 +52,7 @@ record ServerRepairs(Shell shell, boolean agreed) {
         shell.output().say("to do there: " + problem.remedy().command());
         continue;
       }
-      if (problem.kind().isOfPool()) continue; // See PoolRepairs.
+      if (problem.kind().isOfPool()) continue; // The workflow repairs pools.
       if (problem.remedy().way() == Way.REPLACE && !agreed) agree(problem);
       for (Step step : problem.remedy().steps()) {
         if (step instanceof Step.Up up) replaced.addAll(up.replaced());
@@ -74,27 +65,10 @@ record ServerRepairs(Shell shell, boolean agreed) {
     return steps;
   }
 
-  /**
-   * Retries the transfers that failed while a server was unreachable.
-   *
-   * @return the commands that were run
-   */
-  List<String> sendAgain(Diagnosis found)
-      throws RefusedException, IOException, InterruptedException {
-    return take(transfers(found));
-  }
-
-  private List<String> take(Set<Step> steps) throws RefusedException, InterruptedException {
+  /** Takes planned steps, and returns their commands. */
+  List<String> take(Set<Step> steps) throws RefusedException, InterruptedException {
     for (Step step : steps) take(step);
     return steps.stream().map(Step::command).toList();
-  }
-
-  static Set<Step> transfers(Diagnosis found) {
-    return found.problems().stream()
-        .map(one -> one.remedy().steps())
-        .filter(steps -> !steps.isEmpty() && steps.stream().allMatch(Step.Kick.class::isInstance))
-        .flatMap(List::stream)
-        .collect(Collectors.toCollection(LinkedHashSet::new));
   }
 
   /** Asks the user whether a server's files are really lost; its disk may just be disconnected. */

@@ -5,6 +5,7 @@ import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleRuns;
 import io.backstay.client.console.RunStarter;
 import io.backstay.client.console.TemporalLinks;
+import io.backstay.client.status.WorkerDiagnoser;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.RefusalCode;
@@ -89,7 +90,13 @@ final class WorkerService implements RoleService {
     WorkerSettings settings =
         WorkerSettings.of(access(temporal), temporal.namespace(), config.group());
     worker =
-        Optional.of(BackstayWorker.start(settings, process.servers(), process.metrics(), time));
+        Optional.of(
+            BackstayWorker.start(
+                settings,
+                process.servers(),
+                new WorkerDiagnoser(config.group(), process.servers(), time),
+                process.metrics(),
+                time));
     runs = Optional.of(Runs.connect(settings.access(), temporal.namespace(), config.group(), time));
     Connection connection = new OwnConnection();
     console =

@@ -12,6 +12,7 @@ import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.Way;
 import io.backstay.model.PoolScheme;
 import io.backstay.model.RefusedException;
+import io.backstay.planning.GroupRecoveryChoice;
 import io.backstay.seam.Time;
 import io.backstay.wire.PoolFacts;
 import java.io.InputStream;
@@ -72,7 +73,7 @@ class ServerRepairsTest {
   @Test
   void missingFilesAreNotAbandonedWithoutAnOperator() throws Exception {
     Diagnosis lost = found(lost("a0"));
-    assertThatThrownBy(() -> repairs(false).repair(lost))
+    assertThatThrownBy(() -> repairs(false).plan(lost))
         .isInstanceOfSatisfying(
             RefusedException.class,
             refused -> assertThat(refused.refusal().next()).contains("connect it", "--yes"));
@@ -100,8 +101,8 @@ class ServerRepairsTest {
             "connection refused",
             Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("v")));
     assertThat(plan(false, found(late))).isEmpty();
-    assertThat(ServerRepairs.transfers(found(late, late, away("a0", UP))))
-        .containsExactly(new Step.Kick("v"));
+    assertThat(GroupRecoveryChoice.plan(List.of(late, late, away("a0", UP))).stalled())
+        .containsOnlyKeys("v");
   }
 
   @Test
@@ -113,7 +114,7 @@ class ServerRepairsTest {
   @Test
   void anUnmountedDiskComesFirst() {
     Diagnosis found = found(away("p0", UP), problem("a0", Remedy.byHand("mount its disk", UP)));
-    assertThatThrownBy(() -> repairs(true).repair(found))
+    assertThatThrownBy(() -> repairs(true).plan(found))
         .hasMessageContaining("a manual step is required first");
   }
 
@@ -149,7 +150,7 @@ class ServerRepairsTest {
             .problems()
             .getFirst();
 
-    assertThat(PoolRepairs.solves(problem)).isEqualTo(isAutomatic);
+    assertThat(GroupRecoveryChoice.diskRepair(problem).isPresent()).isEqualTo(isAutomatic);
     assertThat(plan(true, found(problem, away("p0", UP)))).containsExactly("up");
   }
 

@@ -12,11 +12,15 @@ import io.backstay.wire.Command;
 import io.backstay.wire.DqliteExchange;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
+import io.backstay.worker.OperatorTask;
 import io.backstay.worker.Recoveries;
 import io.backstay.worker.Runs;
+import io.backstay.worker.Started;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
@@ -37,6 +41,44 @@ public final class RecoveryClient {
 
   public RecoveryClient(Connection connection) {
     this.connection = connection;
+  }
+
+  /** The operator's part of a group recovery. */
+  public interface OperatorSteps {
+    Repairs take() throws RefusedException, IOException, InterruptedException;
+  }
+
+  /**
+   * Takes the operator's steps as an activity of the run. If the run is already past that activity,
+   * they are taken beside it, and the run finds their effect in its next diagnosis. If they fail, a
+   * run that was started for them is cancelled.
+   */
+  public void attend(RunHandle<RecoverGroupWorkflow.Result> run, OperatorSteps steps)
+      throws RefusedException, IOException, InterruptedException {
+    if (run.how() == Started.How.ATTACHED) {
+      steps.take();
+      return;
+    }
+    Optional<OperatorTask> task = connection.runs().claimOperatorTask(run.key());
+    try {
+      Repairs repairs = steps.take();
+      task.ifPresent(claimed -> claimed.complete(repairs));
+    } catch (RefusedException | IOException e) {
+      cancel(run, e);
+      throw e;
+    } finally {
+      task.ifPresent(OperatorTask::close);
+    }
+  }
+
+  /** Waits briefly for the end, so that repeating the command starts a new run. */
+  private void cancel(RunHandle<?> run, Exception cause) {
+    try {
+      connection.runs().cancel(run.key(), cause.getMessage());
+      run.endsWithin(Duration.ofSeconds(10));
+    } catch (RefusedException | UnreachableException e) {
+      cause.addSuppressed(e);
+    }
   }
 
   /** All running recoveries. */
@@ -190,15 +232,4 @@ public final class RecoveryClient {
 
   /** An answer that the recovery has received. */
   public record Answered(String volume, boolean approved) {}
-
-  /** The result of a recovery that repaired only servers, in the same format as a run's result. */
-  public record ServersRepaired(
-      String run, List<String> steps, List<String> done, List<String> nothingToDo) {
-    /**
-     * @param steps the equivalent commands
-     */
-    public static ServersRepaired by(List<String> steps) {
-      return new ServersRepaired(RecoverWorkflow.TYPE, steps, List.of(), List.of());
-    }
-  }
 }

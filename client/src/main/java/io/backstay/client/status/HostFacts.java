@@ -3,6 +3,7 @@ package io.backstay.client.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.Way;
 import io.backstay.model.Names;
@@ -126,5 +127,22 @@ public record HostFacts(
 
   LocalProcess process(String name) {
     return processes.getOrDefault(name, LocalProcess.ELSEWHERE);
+  }
+
+  /** The facts for a process that inspects no host. */
+  public static HostFacts none(Map<String, Instant> lastSeen) {
+    return new HostFacts(
+        Map.of(),
+        0,
+        Map.of(),
+        List.of(),
+        List.of(),
+        List.of(),
+        lastSeen,
+        List.of(),
+        List.of(),
+        Site.UNKNOWN.restores(),
+        List.of(),
+        List.of());
   }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** An approval takes two calls, and the recovery no longer asks after the first (rule P10). */
 class ApprovalSenderTest {
   private static final RecoverWorkflow.Question QUESTION =
-      new RecoverWorkflow.Question("q", "v", "lost", "writes", "RestoreSource", Map.of());
+      new RecoverWorkflow.Question("q", "v", "lost", "writes", "RestoreSource");
 
   @ParameterizedTest
   @ValueSource(strings = {"answer", "grant"})

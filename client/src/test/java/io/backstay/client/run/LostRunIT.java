@@ -24,6 +24,7 @@ import io.temporal.testserver.TestServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -95,7 +96,8 @@ class LostRunIT {
     var settings =
         new WorkerSettings(
             access, EMPTY, "g", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER);
-    try (var _ = BackstayWorker.start(settings, servers, new SimpleMeterRegistry(), time)) {
+    try (var _ =
+        BackstayWorker.start(settings, servers, List::of, new SimpleMeterRegistry(), time)) {
       assertThat(waiting().await().runId()).isNotEqualTo(lost.run().runId());
     }
     assertThat(servers.points("vol0")).hasSize(2);

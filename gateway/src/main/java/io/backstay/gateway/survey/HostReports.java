@@ -4,7 +4,6 @@ import io.backstay.client.status.Host;
 import io.backstay.client.status.HostFacts;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.HostReport;
-import io.backstay.diagnosis.Site;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
@@ -81,19 +80,7 @@ public final class HostReports implements HostProbe {
 
   @Override
   public HostFacts facts(Instant now) {
-    return new HostFacts(
-        Map.of(),
-        0,
-        Map.of(),
-        List.of(),
-        List.of(),
-        List.of(),
-        lastSeen,
-        List.of(),
-        List.of(),
-        Site.UNKNOWN.restores(),
-        List.of(),
-        List.of());
+    return HostFacts.none(lastSeen);
   }
 
   @Override

@@ -15,4 +15,6 @@ public interface BackupPlanActivities {
   SnapshotPlan planSnapshot(SnapshotWorkflow.Input input);
 
   CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input);
+
+  CloseGapWorkflow.GapState checkGap(CloseGapWorkflow.Input input);
 }

@@ -31,4 +31,10 @@ public interface RoundActivities {
   /** Terminates a run without any cleanup. Returns false if it had already ended. */
   @ActivityMethod(name = "TerminateRun")
   boolean terminate(String workflowId, String reason);
+
+  /**
+   * Waits until the latest run with this id has ended. Returns why it failed; empty if it
+   * completed.
+   */
+  String awaitRun(String workflowId);
 }

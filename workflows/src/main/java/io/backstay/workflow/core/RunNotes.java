@@ -19,6 +19,7 @@ public final class RunNotes implements RunHandlers {
   private String volume = "";
   private String step = "starting";
   private String plan;
+  private String procedure;
   private Order order;
   private String child;
   private String alarm;
@@ -76,6 +77,12 @@ public final class RunNotes implements RunHandlers {
     show();
   }
 
+  /** Names the recovery procedure that the following steps belong to. */
+  public void procedure(String name, String reason) {
+    procedure = "%s, because %s".formatted(name, reason);
+    show();
+  }
+
   void planned(Plan chosen) {
     plan = chosen.words();
     done.add("planned (policy %d)".formatted(chosen.head().policy()));
@@ -117,6 +124,7 @@ public final class RunNotes implements RunHandlers {
   private void show() {
     StringBuilder text = new StringBuilder();
     if (alarm != null) text.append("> **Alarm:** ").append(alarm).append("\n\n");
+    if (procedure != null) text.append("**Procedure:** ").append(procedure).append("\n\n");
     text.append("**Now:** ").append(step);
     if (order != null) {
       text.append(" — operation `%s` at `%s`".formatted(order.operation(), order.server()));

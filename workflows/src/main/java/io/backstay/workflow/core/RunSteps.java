@@ -68,6 +68,10 @@ public final class RunSteps {
           .setHeartbeatTimeout(Duration.ofSeconds(10))
           .build();
 
+  /** For activities that ask all servers, some of which may not respond. */
+  private static final ActivityOptions SLOW =
+      ActivityOptions.newBuilder(SHORT).setStartToCloseTimeout(Duration.ofSeconds(40)).build();
+
   private final RunNotes notes;
   private RunInput<?> input;
   private boolean hasPlanned;
@@ -363,6 +367,11 @@ public final class RunSteps {
       activity.accept(stub(activities, SHORT, summary));
       return null;
     });
+  }
+
+  /** Like {@link #call(Class, String, Function)}, for an activity that may take half a minute. */
+  public <A, R> R callSlowly(Class<A> activities, String summary, Function<A, R> activity) {
+    return result(() -> activity.apply(stub(activities, SLOW, summary)));
   }
 
   /** Like {@link #call(Class, String, Function)}, for a long activity that sends heartbeats. */

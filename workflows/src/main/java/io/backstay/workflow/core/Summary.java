@@ -16,7 +16,7 @@ public final class Summary {
     return cut(text, BYTES_MAX);
   }
 
-  static String cut(String text, int bytesMax) {
+  public static String cut(String text, int bytesMax) {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
     if (bytes.length <= bytesMax) return text;
     int end = bytesMax - MORE.length();

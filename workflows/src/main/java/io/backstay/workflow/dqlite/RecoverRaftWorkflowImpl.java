@@ -11,7 +11,6 @@ import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.recovery.Decision;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.temporal.failure.TemporalFailure;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 
@@ -60,11 +59,14 @@ public final class RecoverRaftWorkflowImpl implements RecoverRaftWorkflow {
 
   private void requireApproval(Input input, Prepared made) {
     steps.notes().at("waiting for 'backstay recover approve %s'".formatted(input.cluster()));
-    Map<String, Object> fields = Map.of("cluster", input.cluster(), "nodes", input.nodes());
-    String run = RecoverRaftWorkflow.TYPE;
+
     RecoverWorkflow.Question question =
         new RecoverWorkflow.Question(
-            made.exchange().id(), input.cluster(), made.finding(), made.loses(), run, fields);
+            made.exchange().id(),
+            input.cluster(),
+            made.finding(),
+            made.loses(),
+            RecoverRaftWorkflow.TYPE);
     Optional<Boolean> isAccepted = Optional.empty();
     // The prepared directories do not change, so there is nothing to check again.
     while (isAccepted.isEmpty()) isAccepted = decision.ask(question);

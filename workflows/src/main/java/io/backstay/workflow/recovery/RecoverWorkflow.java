@@ -14,7 +14,6 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 
 /**
  * Finds out what is wrong with a volume and repairs it with ordinary runs, one after another, until
@@ -38,6 +37,10 @@ public interface RecoverWorkflow {
     }
 
     Duration waitAtMost() {
+      return waitAtMost(patience);
+    }
+
+    static Duration waitAtMost(String patience) {
       return patience == null ? PATIENCE : Span.parse(patience);
     }
 
@@ -59,18 +62,11 @@ public interface RecoverWorkflow {
    * @param finding description of the problem
    * @param loses data that will be lost if the operator approves
    * @param run workflow type to start if approved; empty if the operator's command is enough
-   * @param input that run's input as JSON
    */
-  record Question(
-      String id,
-      String volume,
-      String finding,
-      String loses,
-      String run,
-      Map<String, Object> input) {
+  record Question(String id, String volume, String finding, String loses, String run) {
     static Question of(RecoveryPlan plan) {
-      return new Question(
-          plan.key(), plan.volume(), plan.finding(), plan.loses(), plan.run(), plan.input());
+      String run = plan.run() == null ? "" : plan.run().workflowType();
+      return new Question(plan.key(), plan.volume(), plan.cause().description(), plan.loses(), run);
     }
   }
 

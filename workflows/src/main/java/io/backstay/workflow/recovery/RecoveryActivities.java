@@ -15,12 +15,14 @@ public interface RecoveryActivities {
   RecoveryPlan planRecover(RecoverWorkflow.Input input, boolean hasWaited);
 
   /**
-   * Replans every 20 s until the recovery's next step changes or the timeout expires. This is a
-   * single step in the run's history, regardless of its duration.
+   * Replans at least every 20 s until the recovery's next step changes or the timeout expires. This
+   * is a single step in the run's history, regardless of its duration.
    *
    * @return duration of the wait
    */
   Duration awaitRecovery(RecoverWorkflow.Input input, RecoveryPlan plan, Duration atMost);
 
   HealPlan planHeal(HealWorkflow.Input input);
+
+  DamagePlan examineDamage(RepairDamageWorkflow.Input input);
 }

@@ -1,23 +1,33 @@
 package io.backstay.workflow.recovery;
 
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonSubTypes.Type;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.Plan;
 import io.backstay.wire.Cbor;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.replication.SynchronizeWorkflow;
+import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
+import io.backstay.workflow.volume.AddVolumeWorkflow;
+import io.backstay.workflow.volume.ResizeWorkflow;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The next step towards making all copies of a volume healthy (rule P6). It is recomputed after
  * each step, so a new run can resume an interrupted recovery.
  *
- * @param server the server that the step concerns; empty for {@link Step#NOTHING}
- * @param finding one sentence describing the problem; empty if none
- * @param run workflow type for {@link Step#RUN} and {@link Step#ASK}; empty if none is needed
- * @param doing description of the run, such as "hash backup of vol0"; empty if none is needed
- * @param input the run's input as JSON
+ * @param run the child workflow that performs the action; null if it needs none
  * @param loses describes the data that will be lost; empty if none
  * @param provenBy healthy archives that receive the log; used at the end to prove that the backup
  *     works again
@@ -26,41 +36,42 @@ import java.util.TreeMap;
 public record RecoveryPlan(
     Head head,
     ProtectionRecord record,
-    Step step,
-    String server,
-    String finding,
-    String run,
-    String doing,
-    Map<String, Object> input,
+    Procedure procedure,
+    RecoveryAction action,
+    Cause cause,
+    @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.WRAPPER_OBJECT)
+        @JsonSubTypes({
+          @Type(value = AddVolumeWorkflow.Input.class, name = AddVolumeWorkflow.TYPE),
+          @Type(value = ChangePrimaryWorkflow.Input.class, name = ChangePrimaryWorkflow.TYPE),
+          @Type(value = ChangeStandbyWorkflow.Input.class, name = ChangeStandbyWorkflow.TYPE),
+          @Type(value = FullBackupWorkflow.Input.class, name = FullBackupWorkflow.TYPE),
+          @Type(value = HashBackupWorkflow.Input.class, name = HashBackupWorkflow.TYPE),
+          @Type(value = HealWorkflow.Input.class, name = HealWorkflow.TYPE),
+          @Type(value = ReplicateWorkflow.Input.class, name = ReplicateWorkflow.TYPE),
+          @Type(value = ResizeWorkflow.Input.class, name = ResizeWorkflow.TYPE),
+          @Type(value = RestoreSourceWorkflow.Input.class, name = RestoreSourceWorkflow.TYPE),
+          @Type(value = RestoreWorkflow.Input.class, name = RestoreWorkflow.TYPE),
+          @Type(value = SwitchTargetWorkflow.Input.class, name = SwitchTargetWorkflow.TYPE),
+          @Type(value = SynchronizeWorkflow.Input.class, name = SynchronizeWorkflow.TYPE)
+        })
+        @Nullable RunInput<?> run,
+    boolean needsApproval,
     String loses,
     List<String> provenBy,
     List<String> left)
     implements Plan {
   private static final int KEY_CHARACTERS = 12;
 
-  /** The next action of the recovery. */
-  public enum Step {
-    NOTHING,
-    /**
-     * Wait to see whether changes in transit reach the archive. If they do, nothing is wrong. If
-     * they existed only on a lost proxy, they are lost.
-     */
-    SETTLE,
-    /** Wait for an unreachable server, because the best remedy needs it (rule P7). */
-    WAIT,
-    /** Wait while a proxy sends the newest changes to an archive, because a restore needs them. */
-    RECEIVE,
-    /** The storage server or a proxy still has the missing data and must resend it. */
-    SEND_AGAIN,
-    RUN,
-    /** Ask an operator to accept a loss first (rule P10). */
-    ASK,
-    /** There is no copy from which the volume could be recovered. */
-    GIVE_UP
-  }
+  /**
+   * The finding that calls for the action. All fields are empty if there is none.
+   *
+   * @param kind as {@code doctor} reports it, such as "log-overflow"
+   * @param server the server that the action concerns
+   * @param description one sentence for people
+   */
+  public record Cause(String kind, String server, String description) {}
 
   public RecoveryPlan {
-    input = Map.copyOf(input);
     provenBy = List.copyOf(provenBy);
     left = List.copyOf(left);
   }
@@ -70,50 +81,50 @@ public record RecoveryPlan(
     return record.volume();
   }
 
+  @Override
+  public String server() {
+    return cause.server();
+  }
+
   /**
-   * Identifies a question. The key changes whenever the situation changes, which invalidates
-   * earlier approvals (rule P10).
+   * Identifies the action with its input. An approval is valid only for one key, so it lapses if
+   * the situation changes (rule P10).
    */
   public String key() {
-    return Cbor.hash(Map.of("step", step, "run", run, "input", new TreeMap<>(input)))
+    return Cbor.hash(List.of(action, run == null ? "" : run.inputHash()))
         .substring(0, KEY_CHARACTERS);
   }
 
   /** Whether both plans perform the same step on the same server. */
   public boolean isSameStepAs(RecoveryPlan other) {
-    return server.equals(other.server) && key().equals(other.key());
+    return server().equals(other.server()) && key().equals(other.key());
   }
 
   /** The refusal for a recovery that stops before the volume is protected again. */
   public Refusal unsolved() {
-    String next =
-        switch (step) {
-          case WAIT ->
-              "start %s ('backstay doctor' shows how), then rerun the command".formatted(server);
-          case ASK -> "to be asked again: backstay recover run %s".formatted(volume());
-          case NOTHING, SETTLE, RECEIVE, SEND_AGAIN, RUN, GIVE_UP -> "backstay doctor " + volume();
-        };
+    String next = "backstay doctor " + volume();
+    if (action == RecoveryAction.AWAIT_SERVER)
+      next = "start %s ('backstay doctor' shows how), then rerun the command".formatted(server());
+    if (needsApproval) next = "to be asked again: backstay recover run " + volume();
     return Refusal.of(RefusalCode.WRONG_STATE, volume() + " could not be recovered")
         .attempted("recover " + volume())
-        .found(finding)
+        .found(cause.description())
         .next(next);
   }
 
   @Override
   public String words() {
-    return switch (step) {
-      case NOTHING -> "nothing is wrong with %s".formatted(volume());
-      case WAIT -> "wait for %s, because %s".formatted(server, finding);
-      case SETTLE -> "wait for the newest changes to reach " + server;
-      case RECEIVE ->
-          "wait for a proxy to finish sending the newest changes to %s, because %s"
-              .formatted(server, finding);
-      case SEND_AGAIN -> "send again, because " + finding;
-      case RUN -> "%s, because %s".formatted(doing, finding);
-      case ASK ->
-          "%s, because %s"
-              .formatted(doing.isEmpty() ? "accept the loss of " + loses : doing, finding);
-      case GIVE_UP -> "no copy is left: " + finding;
+    String because = ", because " + cause.description();
+    if (run != null) return run.summary() + because;
+    return switch (action) {
+      case NONE -> "nothing is wrong with " + volume();
+      case AWAIT_CHANGES -> "wait for the newest changes to reach " + server();
+      case AWAIT_SERVER -> "wait for " + server() + because;
+      case AWAIT_PROXY ->
+          "wait for a proxy to finish sending the newest changes to " + server() + because;
+      case RESEND -> "send again" + because;
+      case ACCEPT_LOSS -> "accept the loss of " + loses + because;
+      default -> "no copy is left: " + cause.description();
     };
   }
 }

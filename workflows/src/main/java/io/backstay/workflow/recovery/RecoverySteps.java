@@ -6,119 +6,208 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.VolumeKind;
 import io.backstay.workflow.core.ChildRun;
 import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.TemporalFailure;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 
-/** The steps of {@link RecoverWorkflowImpl}. For workflow code only. */
+/**
+ * Takes the steps of {@link RecoveryProcedures}, and keeps the current diagnosis. For workflow code
+ * only.
+ */
 final class RecoverySteps {
+  /** A recovery usually takes three steps, but something else may fail in the meantime. */
+  private static final int STEPS_MAX = 20;
+
   /** Delay between requests to retry failed transfers. Grows with each retry. */
   private static final Duration WAIT_MIN = Duration.ofSeconds(20);
 
   /**
-   * How long a proxy may keep sending before the servers are queried again. This time does not
+   * How long a proxy may keep sending before the volume is diagnosed again. This time does not
    * count as waiting.
    */
-  private static final Duration RECEIVE = Duration.ofHours(1);
+  private static final Duration PROXY_WAIT = Duration.ofHours(1);
 
   /** Changes normally reach an archive within this time; any still missing afterwards are lost. */
-  private static final Duration SETTLE = Duration.ofSeconds(30);
+  private static final Duration TRANSIT_MAX = Duration.ofSeconds(30);
+
+  /** A completed step, with the kind of finding that it was meant to fix. */
+  private record Attempt(RecoveryAction action, RunInput<?> run, String finding, String server) {}
 
   private final RunSteps steps;
   private final RecoverWorkflow.Input input;
-  private Duration waited = Duration.ZERO;
+  private final Decision decision;
+  private final List<Attempt> attempts = new ArrayList<>();
+  private final List<String> completed = new ArrayList<>();
+  private final Set<String> lost = new LinkedHashSet<>();
+  private RecoveryPlan plan;
+  private Procedure procedure = Procedure.NONE;
+  private boolean hasTakenStep = true;
   private boolean hasHealed;
-  private Duration settled = Duration.ZERO;
+  private Duration waited = Duration.ZERO;
+  private Duration inTransit = Duration.ZERO;
 
-  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input) {
+  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input, Decision decision) {
     this.steps = steps;
     this.input = input;
+    this.decision = decision;
   }
 
-  boolean hasWaited() {
-    return waited.compareTo(input.waitAtMost()) >= 0;
+  void diagnose() {
+    plan = steps.plan(RecoveryActivities.class, planner -> planner.planRecover(input, hasWaited()));
   }
 
-  /** Stops after {@link #SETTLE}, because changes are always in transit while clients write. */
-  boolean isOver(RecoveryPlan plan) {
-    return plan.step() == RecoveryPlan.Step.NOTHING
-        || plan.step() == RecoveryPlan.Step.SETTLE && settled.compareTo(SETTLE) >= 0;
+  /** Changes are always in transit while clients write, so the wait for them is limited. */
+  boolean isHealthy() {
+    return plan.action() == RecoveryAction.NONE
+        || plan.action() == RecoveryAction.AWAIT_CHANGES && inTransit.compareTo(TRANSIT_MAX) >= 0;
   }
 
-  /** Executes the step. Returns false if it only waited. */
-  boolean take(RecoveryPlan plan) {
-    return switch (plan.step()) {
-      case WAIT -> {
-        await(plan);
-        yield false;
-      }
-      case SETTLE -> {
-        settled = settled.plus(untilOther(plan, SETTLE.minus(settled)));
-        yield false;
-      }
-      case RECEIVE -> {
-        untilOther(plan, RECEIVE);
-        yield false;
-      }
-      case SEND_AGAIN -> {
-        String sending = "resending the missing data for " + plan.volume();
-        steps.notes().at(sending);
-        steps.send(PointActivities.class, sending, points -> points.sendAgain(plan.record()));
-        steps.notes().did(sending);
-        await(plan);
-        yield true;
-      }
-      case RUN -> run(plan);
-      case GIVE_UP -> throw RefusalFailure.of(plan.unsolved());
-      case NOTHING, ASK -> throw new IllegalArgumentException(plan.step() + " is no step");
-    };
+  /** Shows and returns the procedure that the diagnosis calls for. Fails the run if none helps. */
+  Procedure nextProcedure() {
+    if (plan.action() == RecoveryAction.FAIL || !hasTakenStep) throw unsolved();
+    hasTakenStep = false;
+    procedure = plan.procedure();
+    if (procedure != Procedure.NONE)
+      steps.notes().procedure(procedure.title(), plan.cause().description());
+    return procedure;
   }
 
-  private void await(RecoveryPlan plan) {
-    if (hasWaited()) throw RefusalFailure.of(plan.unsolved());
-    Duration left = input.waitAtMost().minus(waited);
-    Duration next = waited.compareTo(WAIT_MIN) < 0 ? WAIT_MIN : waited;
-    waited = waited.plus(untilOther(plan, next.compareTo(left) < 0 ? next : left));
+  /** Takes this step if the diagnosis calls for it, and then diagnoses the volume again. */
+  void takeIfNeeded(RecoveryAction action) {
+    if (plan.action() != action) return;
+    var attempt = new Attempt(action, plan.run(), plan.cause().kind(), plan.server());
+    boolean didNotHelp =
+        plan.run() != null
+            && !plan.needsApproval()
+            && Collections.frequency(attempts, attempt) >= action.attemptsMax();
+    if (didNotHelp || attempts.size() == STEPS_MAX) throw unsolved();
+    if (plan.needsApproval() ? takeWithApproval() : take()) {
+      attempts.add(attempt);
+      completed.add(plan.words());
+      if (!plan.loses().isEmpty()) lost.add(plan.loses());
+    }
+    hasTakenStep = true;
+    diagnose();
+  }
+
+  /** Returns false if the step only waited, or may be needed again. */
+  private boolean take() {
+    switch (plan.action()) {
+      case AWAIT_SERVER -> await();
+      case AWAIT_CHANGES ->
+          inTransit = inTransit.plus(awaitOtherPlan(TRANSIT_MAX.minus(inTransit)));
+      case AWAIT_PROXY -> awaitOtherPlan(PROXY_WAIT);
+      case RESEND -> resend();
+      default -> {
+        return runChild();
+      }
+    }
+    return plan.action() == RecoveryAction.RESEND;
   }
 
   /**
-   * @return false if the same step may be needed again: another run was working on the volume, or
-   *     damaged data was healed
+   * The volume is not reserved while waiting, so other runs may use it. After an approval, it is
+   * diagnosed again, and the approval is valid only if the question is still the same.
    */
-  boolean run(RecoveryPlan plan) {
-    String id = input.workflowId() + "/" + plan.run();
-    steps.notes().at(plan.words(), id);
+  private boolean takeWithApproval() {
+    if (plan.run() != null && decision.approves(plan.key())) {
+      decision.use();
+      return runApprovedChild();
+    }
+    steps.notes().at("waiting for 'backstay recover approve %s'".formatted(plan.volume()));
+    Optional<Boolean> isAccepted = decision.ask(RecoverWorkflow.Question.of(plan));
+    if (isAccepted.isEmpty()) return false;
+    if (!isAccepted.get()) throw unsolved();
+    if (plan.run() != null) return false;
+    decision.use(); // The operator's command has already told the storage server.
+    return true;
+  }
+
+  private void resend() {
+    String sending = "resending the missing data for " + plan.volume();
+    steps.notes().at(sending);
+    steps.send(PointActivities.class, sending, points -> points.sendAgain(plan.record()));
+    steps.notes().did(sending);
+    await();
+  }
+
+  private boolean hasWaited() {
+    return waited.compareTo(input.waitAtMost()) >= 0;
+  }
+
+  private void await() {
+    if (hasWaited()) throw unsolved();
+    Duration left = input.waitAtMost().minus(waited);
+    Duration next = waited.compareTo(WAIT_MIN) < 0 ? WAIT_MIN : waited;
+    waited = waited.plus(awaitOtherPlan(next.compareTo(left) < 0 ? next : left));
+  }
+
+  /** Waits until the diagnosis calls for another step. Returns the time waited. */
+  private Duration awaitOtherPlan(Duration atMost) {
+    steps.notes().at(plan.words());
+    return steps.await(
+        RecoveryActivities.class,
+        plan.words(),
+        recovery -> recovery.awaitRecovery(input, plan, atMost));
+  }
+
+  /**
+   * Returns false if the same step may be needed again: another run was working on the volume, or
+   * damaged data was healed.
+   */
+  private boolean runChild() {
+    RunInput<?> run = plan.run();
+    String id = input.workflowId() + "/" + run.workflowType();
+    steps.notes().at(run.summary(), id);
     try {
-      ChildRun.run(plan.run(), id, plan.doing(), plan.input(), Object.class);
+      ChildRun.run(
+          run.workflowType(), id, procedure.title() + ": " + run.summary(), run, run.resultType());
     } catch (TemporalFailure e) {
-      // The archive now knows about the damage, so the next plan chooses another remedy.
+      // The archive now knows about the damage, so the next diagnosis chooses another remedy.
       if (RefusalFailure.isOf(e, RefusalCode.CORRUPT)) {
         steps.notes().did("found damaged data: " + plan.words());
-        if (!plan.run().equals(RestoreSourceWorkflow.TYPE)) return true;
-        heal(plan, e);
+        if (!(run instanceof RestoreSourceWorkflow.Input restore)) return true;
+        heal(restore.archive(), e);
         return false;
       }
-
       // Another run is repairing the volume.
       if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)) throw e;
-      await(plan);
+      await();
       return false;
     }
-    steps.notes().did(plan.words());
+    steps.notes().did(procedure.title() + ": " + plan.words());
     return true;
+  }
+
+  /** Returns false if a server does not accept the grant. The question is then asked again. */
+  private boolean runApprovedChild() {
+    try {
+      return runChild();
+    } catch (ApplicationFailure e) {
+      if (!RefusalFailure.isOf(e, RefusalCode.NOT_AUTHORISED)) throw e;
+      steps.notes().did("the approval was not valid: " + e.getOriginalMessage());
+      return false;
+    }
   }
 
   /**
    * Repairs the damaged archive with data from another archive, because an in-place restore needs
-   * intact data. The next plan then retries the restore.
+   * intact data. The next diagnosis then retries the restore.
    */
-  private void heal(RecoveryPlan plan, TemporalFailure damage) {
+  private void heal(String archive, TemporalFailure damage) {
     if (hasHealed) throw damage;
     hasHealed = true;
-    var heal = new HealWorkflow.Input(input.volume(), (String) plan.input().get("archive"), null);
+    var heal = new HealWorkflow.Input(input.volume(), archive, null);
     try {
       ChildRun.run(steps.notes(), input.workflowId() + "/heal", heal, HealWorkflow.Result.class);
       steps.notes().did(heal.summary());
@@ -132,38 +221,24 @@ final class RecoverySteps {
   }
 
   /**
-   * Starts a run that an operator has approved.
-   *
-   * @return false if a server does not accept the grant, in which case the question is asked again
+   * If anything was repaired, proves that backups work again (rule P13): all archives that receive
+   * the log can restore a new point, and the primary archive has the same data as the source.
    */
-  boolean approved(RecoveryPlan plan) {
-    try {
-      return run(plan);
-    } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.NOT_AUTHORISED)) throw e;
-      steps.notes().did("the approval was not valid: " + e.getOriginalMessage());
-      return false;
-    }
-  }
-
-  /**
-   * Proves that backups work again (rule P13): all archives that receive the log can restore a new
-   * point, and the primary archive has the same data as the source.
-   */
-  VerifySourceWorkflow.Result prove(RecoveryPlan plan) {
+  RecoverWorkflow.Result prove() {
+    if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);
     if (plan.record().kind() == VolumeKind.LOGGED)
       new PointSteps(steps).prove(plan.record(), plan.provenBy(), "prove");
-    var proof = new VerifySourceWorkflow.Input(input.volume(), null, null);
-    return ChildRun.run(
-        steps.notes(), input.workflowId() + "/proof", proof, VerifySourceWorkflow.Result.class);
+    var comparison = new VerifySourceWorkflow.Input(input.volume(), null, null);
+    var proof =
+        ChildRun.run(
+            steps.notes(),
+            input.workflowId() + "/proof",
+            comparison,
+            VerifySourceWorkflow.Result.class);
+    return RecoverWorkflow.Result.of(plan, completed, List.copyOf(lost), proof);
   }
 
-  /** Waits until the recovery's next step differs from {@code plan}. Returns the time waited. */
-  private Duration untilOther(RecoveryPlan plan, Duration atMost) {
-    steps.notes().at(plan.words());
-    return steps.await(
-        RecoveryActivities.class,
-        plan.words(),
-        recovery -> recovery.awaitRecovery(input, plan, atMost));
+  private ApplicationFailure unsolved() {
+    return RefusalFailure.of(plan.unsolved());
   }
 }

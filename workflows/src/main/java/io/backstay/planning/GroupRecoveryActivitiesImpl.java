@@ -1,0 +1,113 @@
+package io.backstay.planning;
+
+import io.backstay.activity.ServerCalls;
+import io.backstay.activity.TemporalOutage;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Time;
+import io.backstay.wire.BucketCommand;
+import io.backstay.wire.BucketFacts;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.PoolCommand;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.recovery.GroupRecoveryActivities;
+import io.backstay.workflow.recovery.GroupRecoveryPlan;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
+import io.temporal.activity.Activity;
+import io.temporal.client.ActivityCanceledException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** Implements {@link GroupRecoveryActivities} with requests to the servers. */
+public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diagnoser, Time time)
+    implements GroupRecoveryActivities {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+  @Override
+  public GroupRecoveryPlan diagnoseGroup(RecoverGroupWorkflow.Input input) {
+    input.only().ifPresent(calls::volume); // Refuses an unknown volume.
+    try {
+      return GroupRecoveryChoice.plan(
+          diagnoser.diagnose().stream()
+              .filter(problem -> input.only().map(problem::concerns).orElse(true))
+              .toList());
+    } catch (IOException e) {
+      throw Activity.wrap(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw Activity.wrap(e);
+    }
+  }
+
+  @Override
+  public void resumeTransfers(List<String> volumes) {
+    CatalogView view = calls.catalog();
+    List<Runnable> requests = new ArrayList<>();
+    for (String volume : volumes) {
+      ProtectionRecord record = view.volumes().get(volume);
+      // In parallel, so that an unreachable proxy costs one timeout, and not one for each volume.
+      if (record != null)
+        requests.add(() ->
+            calls.askThoseThere(record.senders(), new Command.Kick(volume), Reply.Done.class));
+    }
+    try {
+      time.forkAll("resume transfers", requests).await(Duration.ofSeconds(10));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw Activity.wrap(e);
+    }
+  }
+
+  @Override
+  public void rebuildPool(String archive) {
+    calls.ask(archive, new PoolCommand.RepairPool(), Reply.Done.class);
+  }
+
+  @Override
+  public List<String> checkBuckets(List<String> sources) {
+    Map<String, List<BucketFacts>> byArchive = buckets();
+    Set<String> names = new TreeSet<>();
+    byArchive.values().forEach(buckets -> buckets.forEach(bucket -> names.add(bucket.name())));
+    if (names.size() < 2 || Collections.disjoint(names, sources)) return List.of();
+    byArchive.forEach((archive, buckets) -> {
+      for (BucketFacts bucket : buckets)
+        if (bucket.check().isEmpty())
+          calls.ask(archive, new BucketCommand.CheckBucket(bucket.name(), false), Reply.Done.class);
+    });
+    try {
+      while (buckets().values().stream()
+          .flatMap(List::stream)
+          .anyMatch(bucket -> bucket.checking() && bucket.check().isEmpty())) {
+        Activity.getExecutionContext().heartbeat(null);
+        time.sleep(POLL_INTERVAL);
+      }
+    } catch (ActivityCanceledException e) {
+      throw TemporalOutage.or(e, "the buckets are still being checked");
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw Activity.wrap(e);
+    }
+    return List.copyOf(names);
+  }
+
+  /** The buckets of the reachable archives. */
+  private Map<String, List<BucketFacts>> buckets() {
+    List<String> archives =
+        calls.catalog().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+    Map<String, List<BucketFacts>> buckets = new TreeMap<>();
+    // Only the buckets are needed, so ask about a volume that is unlikely to exist.
+    calls
+        .askThoseThere(archives, new Command.ListVolumes("no-volume"), Reply.Volumes.class)
+        .forEach((archive, reply) -> buckets.put(archive, reply.buckets()));
+    return buckets;
+  }
+}

@@ -1,0 +1,219 @@
+package io.backstay.workflow.recovery;
+
+import io.backstay.activity.RefusalFailure;
+import io.backstay.model.Names;
+import io.backstay.model.RefusalCode;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.ChildRun;
+import io.backstay.workflow.core.ChildRuns;
+import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.PollTimer;
+import io.backstay.workflow.core.RoundActivities;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.core.RunSteps;
+import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
+import io.temporal.activity.ActivityOptions;
+import io.temporal.common.RetryOptions;
+import io.temporal.failure.ActivityFailure;
+import io.temporal.failure.ApplicationFailure;
+import io.temporal.failure.CanceledFailure;
+import io.temporal.workflow.CancellationScope;
+import io.temporal.workflow.Workflow;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * Takes the steps of {@link RecoverGroupWorkflowImpl}, and keeps the current diagnosis. For
+ * workflow code only.
+ */
+final class GroupRecoverySteps {
+  /** How long to wait for a command to appear, or for the next heartbeat of one that has. */
+  private static final Duration OPERATOR_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final Duration POLL_INTERVAL_MIN = Duration.ofMillis(500);
+
+  /** Beyond this, all volumes are examined, because their names would not fit into an input. */
+  private static final int NAMES_CHARACTERS_MAX = 60_000;
+
+  private final RunSteps steps;
+  private final RecoverGroupWorkflow.Input input;
+  private final List<String> completed = new ArrayList<>();
+  private final List<String> lost = new ArrayList<>();
+  private final List<String> warnings = new ArrayList<>();
+  private final Set<String> backgroundRuns = new LinkedHashSet<>();
+  private Optional<RecoverWorkflow.Result> single = Optional.empty();
+  private GroupRecoveryPlan plan;
+
+  GroupRecoverySteps(RunSteps steps, RecoverGroupWorkflow.Input input) {
+    this.steps = steps;
+    this.input = input;
+  }
+
+  GroupRecoveryPlan plan() {
+    return plan;
+  }
+
+  Duration patience() {
+    return RecoverWorkflow.Input.waitAtMost(input.patience());
+  }
+
+  /** Empty if the run was not started by a command, or if that command has died. */
+  Optional<Repairs> restartServers() {
+    String doing = "restarting the servers";
+    steps.notes().at(doing);
+    var options =
+        ActivityOptions.newBuilder()
+            .setTaskQueue(OperatorActivities.taskQueue(Workflow.getInfo().getWorkflowId()))
+            .setScheduleToStartTimeout(OPERATOR_TIMEOUT)
+            .setHeartbeatTimeout(OPERATOR_TIMEOUT)
+            .setStartToCloseTimeout(Duration.ofDays(1))
+            .setRetryOptions(RetryOptions.newBuilder().setMaximumAttempts(1).build())
+            .setSummary(doing)
+            .build();
+    try {
+      Optional<Repairs> repairs =
+          Optional.ofNullable(
+              Workflow.newActivityStub(OperatorActivities.class, options).repairServers());
+      repairs.ifPresent(done -> {
+        done.commands().forEach(this::record);
+        backgroundRuns.addAll(done.diskRuns());
+      });
+      return repairs;
+    } catch (ActivityFailure e) {
+      if (CancellationScope.current().isCancelRequested())
+        throw new CanceledFailure("cancelled while " + doing);
+      steps.notes().did("no command is attached, so no server was restarted");
+      return Optional.empty();
+    }
+  }
+
+  void diagnose() {
+    plan =
+        steps.callSlowly(
+            GroupRecoveryActivities.class,
+            "diagnose the group",
+            group -> group.diagnoseGroup(input));
+  }
+
+  /** Returns whether the condition became true in time. */
+  boolean diagnoseUntil(Predicate<GroupRecoveryPlan> condition, Duration timeout) {
+    PollTimer timer = new PollTimer(POLL_INTERVAL_MIN);
+    while (!condition.test(plan)) {
+      if (timer.elapsed().compareTo(timeout) >= 0) return false;
+      timer.sleep();
+      diagnose();
+    }
+    return true;
+  }
+
+  void resumeTransfers() {
+    List<String> volumes = List.copyOf(plan.stalled().keySet());
+    String doing = "retry the transfers of " + Names.some(volumes);
+    steps.notes().at(doing);
+    steps.send(GroupRecoveryActivities.class, doing, group -> group.resumeTransfers(volumes));
+    record(doing);
+  }
+
+  void rebuildPool(String archive) {
+    String doing = "rebuild the pool of %s at full speed".formatted(archive);
+    steps.notes().at(doing);
+    try {
+      steps.send(GroupRecoveryActivities.class, doing, group -> group.rebuildPool(archive));
+      record(doing + "; to follow it: backstay repair status");
+    } catch (ApplicationFailure e) {
+      // The pool rebuilds by itself too, and the volumes must not wait for it.
+      warnings.add("could not %s: %s".formatted(doing, ChildRuns.reason(e)));
+    }
+  }
+
+  /**
+   * Starts a run that outlives a failure or cancellation of this one. {@link #finish} awaits it.
+   */
+  void startInBackground(RunInput<?> run) {
+    if (!backgroundRuns.add(run.workflowId())) return;
+    LaterRun.begin(run);
+    record(run.summary());
+  }
+
+  void checkBuckets() {
+    if (plan.fetchSources().isEmpty()) return;
+    String doing = "looking for the newest restore points";
+    steps.notes().at(doing);
+    steps.await(
+        GroupRecoveryActivities.class, doing, group -> group.checkBuckets(plan.fetchSources()));
+  }
+
+  /** Returns false if it only waited for another run that was recovering the same volumes. */
+  boolean recover(List<String> volumes) {
+    RunInput<?> child =
+        volumes.size() == 1
+            ? new RecoverWorkflow.Input(volumes.getFirst(), input.patience())
+            : batch(volumes);
+    Object result;
+    try {
+      result = ChildRun.run(steps.notes(), child.workflowId(), child, child.resultType());
+    } catch (ApplicationFailure e) {
+      if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)
+          || RefusalFailure.holder(e).isPresent()) throw e;
+      awaitEnd(child.workflowId());
+      return false;
+    }
+    if (result instanceof RecoverWorkflow.Result volume) {
+      volume.steps().forEach(this::record);
+      lost.addAll(volume.lost());
+      warnings.addAll(volume.left());
+      single = Optional.of(volume);
+    } else {
+      record("recover " + Names.some(volumes));
+      for (String volume : volumes)
+        if (plan.losses().containsKey(volume)) lost.add(volume + ": " + plan.losses().get(volume));
+    }
+    return true;
+  }
+
+  private ForEachVolumeWorkflow.Input batch(List<String> volumes) {
+    String names = String.join(",", volumes);
+    return new ForEachVolumeWorkflow.Input(
+        names.length() > NAMES_CHARACTERS_MAX ? "*" : names,
+        RecoverWorkflow.TYPE,
+        input.patience() == null ? Map.of() : Map.of("patience", input.patience()));
+  }
+
+  /** Waits for the background runs. One that has failed is listed in the result. */
+  Result finish(List<String> recovered) {
+    List<String> failed = new ArrayList<>();
+    for (String id : backgroundRuns) {
+      String failure = awaitEnd(id);
+      if (!failure.isEmpty()) failed.add(id + ": " + failure);
+    }
+    if (!backgroundRuns.isEmpty()) diagnose();
+    Optional<RecoverWorkflow.Result> proof = single.filter(_ -> recovered.size() == 1);
+    return new Result(
+        completed,
+        recovered,
+        lost,
+        proof.map(RecoverWorkflow.Result::gid).orElse(null),
+        proof.map(RecoverWorkflow.Result::proven).orElse(null),
+        warnings,
+        failed,
+        plan.remaining());
+  }
+
+  private String awaitEnd(String workflowId) {
+    String waiting = "waiting for " + workflowId;
+    steps.notes().at(waiting, workflowId);
+    return steps.await(RoundActivities.class, waiting, runs -> runs.awaitRun(workflowId));
+  }
+
+  private void record(String step) {
+    completed.add(step);
+    steps.notes().did(step);
+  }
+}

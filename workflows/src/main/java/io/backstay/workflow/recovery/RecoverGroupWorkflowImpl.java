@@ -1,0 +1,122 @@
+package io.backstay.workflow.recovery;
+
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.RunSteps;
+import io.backstay.workflow.recovery.GroupRecoveryPlan.DiskRepair;
+import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Restarts the servers, then diagnoses the group and runs a procedure until none is left to try.
+ * Each volume gets its own {@link RecoverWorkflow}. Section names refer to walb-tools' "Recover
+ * from errors or failures".
+ */
+public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
+  /** Longer than a sender's retry delay. Changes that are still missing afterwards are lost. */
+  private static final Duration TRANSFER_WAIT = Duration.ofSeconds(20);
+
+  private final RunSteps steps = new RunSteps(OperationKind.RECOVER);
+
+  /** Each volume and finding is treated once, so a repair that does not help ends the run. */
+  private final Set<String> resumed = new HashSet<>();
+
+  private final Set<String> repairedDisks = new HashSet<>();
+  private final Set<String> recovered = new TreeSet<>();
+  private GroupRecoverySteps group;
+
+  @Override
+  public Result run(Input input) {
+    group = new GroupRecoverySteps(steps, steps.begin(input));
+    Optional<Repairs> repairs = group.restartServers();
+    group.diagnose();
+    if (repairs.filter(Repairs::hasReplacedProxy).isPresent()) proxyDataLost();
+    boolean mayAwaitServers = repairs.isEmpty();
+    while (true) {
+      GroupRecoveryPlan plan = group.plan();
+      List<DiskRepair> disks =
+          plan.disks().stream().filter(disk -> repairedDisks.add(disk.id())).toList();
+      if (!disks.isEmpty()) disks.forEach(this::failedDisk);
+      else if (!resumed.containsAll(plan.stalled().keySet())) serverRestarted(plan);
+      else if (!recovered.containsAll(plan.volumes().keySet())) recoverVolumes(plan);
+      else if (mayAwaitServers && !plan.unreachable().isEmpty()) mayAwaitServers = serverDown(plan);
+      else break;
+    }
+    Result result = group.finish(List.copyOf(recovered));
+    steps.notes().over();
+    return result;
+  }
+
+  /**
+   * "Storage server/host down", "Proxy server/host down" and "Archive server/host down", if no
+   * command has restarted the servers.
+   *
+   * @return whether a server has returned
+   */
+  private boolean serverDown(GroupRecoveryPlan plan) {
+    Set<String> down = plan.unreachable().keySet();
+    show(Procedure.SERVER_DOWN, plan.unreachable());
+    steps
+        .notes()
+        .at(
+            "waiting for %s: run 'backstay recover run' on its host"
+                .formatted(Names.some(List.copyOf(down))));
+    return group.diagnoseUntil(
+        now -> !now.unreachable().keySet().containsAll(down), group.patience());
+  }
+
+  /** The same sections, after the restart: transfers that have failed are retried at once. */
+  private void serverRestarted(GroupRecoveryPlan plan) {
+    show(Procedure.SERVER_DOWN, plan.stalled());
+    resumed.addAll(plan.stalled().keySet());
+    group.resumeTransfers();
+    group.diagnoseUntil(now -> now.stalled().isEmpty(), TRANSFER_WAIT);
+  }
+
+  /**
+   * "Data lost at proxy server": it takes a moment to see which volumes have lost changes. Their
+   * own recoveries then close the gaps.
+   */
+  private void proxyDataLost() {
+    steps.notes().procedure(Procedure.PROXY_DATA_LOST.title(), "a proxy was replaced");
+    steps.notes().at("waiting to see which changes are missing");
+    group.diagnoseUntil(now -> !now.volumes().isEmpty(), TRANSFER_WAIT);
+  }
+
+  /**
+   * "Disk Failures" in ObjectIO's "Failure Recovery", once an operator has mounted and initialized
+   * the new disk. This can take hours, so it continues beside the other procedures.
+   */
+  private void failedDisk(DiskRepair repair) {
+    steps.notes().procedure(Procedure.FAILED_DISK.title(), repair.reason());
+    repair.newDisks().forEach(group::startInBackground);
+    if (repair.isRebuilding()) group.rebuildPool(repair.archive());
+    repair.heals().forEach(group::startInBackground);
+  }
+
+  private void recoverVolumes(GroupRecoveryPlan plan) {
+    SortedMap<String, String> volumes = new TreeMap<>(plan.volumes());
+    volumes.keySet().removeAll(recovered);
+    steps.notes().procedure("recover each volume", firstReason(volumes));
+    group.checkBuckets();
+    if (group.recover(List.copyOf(volumes.keySet()))) recovered.addAll(volumes.keySet());
+    group.diagnose();
+  }
+
+  private void show(Procedure procedure, SortedMap<String, String> reasons) {
+    steps.notes().procedure(procedure.title(), firstReason(reasons));
+  }
+
+  private static String firstReason(SortedMap<String, String> reasons) {
+    return "of %s (%s)"
+        .formatted(Names.some(List.copyOf(reasons.keySet())), reasons.get(reasons.firstKey()));
+  }
+}

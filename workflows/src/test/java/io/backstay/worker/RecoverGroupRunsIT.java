@@ -1,0 +1,162 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.diagnosis.Copy;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
+import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow;
+import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The diagnosis of the group is scripted. Each volume's own recovery examines the in-memory
+ * servers.
+ */
+class RecoverGroupRunsIT {
+  private static final RecoverGroupWorkflow.Input ALL = new RecoverGroupWorkflow.Input(null, "1h");
+
+  private final TestGroup group = TestGroup.start();
+  private final List<Problem> problems = new CopyOnWriteArrayList<>();
+
+  @BeforeEach
+  void diagnose() {
+    group.diagnoser = () -> List.copyOf(problems);
+  }
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private void overflow(String volume) {
+    group.servers.protectLogged(volume, 4);
+    group.servers.giveUpLog(volume, 7, Instant.now());
+    var subject =
+        new Problem.Subject(
+            Optional.of(volume), Optional.of("s0"), Optional.empty(), Optional.of(Copy.Kind.LOG));
+    problems.add(
+        new Problem(
+            Problem.Kind.LOG_OVERFLOW,
+            subject,
+            "the log was discarded",
+            Remedy.harmless(Way.HASH_BACKUP).losing("some points")));
+  }
+
+  private static Problem down(String server) {
+    return new Problem(
+        Problem.Kind.ARCHIVE_AWAY,
+        Problem.Subject.server(server),
+        "connection refused",
+        Remedy.byHand("start it"));
+  }
+
+  /** Starts the run as the command does. */
+  private Started attend(String... commands) throws Exception {
+    Started run = group.runs.start(ALL);
+    try (OperatorTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
+      task.complete(new Repairs(List.of(commands), false, List.of()));
+    }
+    return run;
+  }
+
+  @Test
+  void theServersAreRepairedBeforeTheVolumes() throws Exception {
+    overflow("log0");
+
+    Result result = group.completed(attend("backstay up"), Result.class);
+
+    assertThat(result.steps()).hasSize(2).first().isEqualTo("backstay up");
+    assertThat(result.recovered()).containsExactly("log0");
+    assertThat(result.gid()).isNotNull();
+    assertThat(group.history("recover/log0")).contains("HashBackup");
+  }
+
+  @Test
+  void severalVolumesAreRecoveredWithoutACommand() throws Exception {
+    overflow("log0");
+    overflow("log1");
+
+    Result result =
+        group.completed(group.startRaw("RecoverGroup", "from-the-ui", "{}"), Result.class);
+
+    assertThat(result.recovered()).containsExactly("log0", "log1");
+    assertThat(result.lost()).containsExactly("log0: some points", "log1: some points");
+    assertThat(group.servers.points("log1")).hasSizeGreaterThan(4);
+  }
+
+  @Test
+  void aServerThatTheCommandCouldNotStartIsReportedWithoutWaiting() throws Exception {
+    problems.add(down("a1"));
+
+    assertThat(group.completed(attend(), Result.class).remaining())
+        .containsExactly("a1: connection refused");
+    assertThat(group.duration(ALL.workflowId()).toHours()).isZero();
+  }
+
+  @Test
+  void withoutACommandTheRunWaitsForAServerAndThenRecoversItsVolumes() throws Exception {
+    problems.add(down("a0"));
+    AtomicInteger diagnoses = new AtomicInteger();
+    group.diagnoser =
+        () -> {
+          if (diagnoses.incrementAndGet() == 5) {
+            problems.clear();
+            overflow("log0");
+          }
+          return List.copyOf(problems);
+        };
+
+    assertThat(group.completed(ALL, Result.class).recovered()).containsExactly("log0");
+  }
+
+  @Test
+  void failedTransfersAreRetried() throws Exception {
+    group.servers.protectLogged("log0", 4);
+    var late =
+        new Problem(
+            Problem.Kind.LOG_LATE,
+            Problem.Subject.volumeAt("log0", "s0"),
+            "refused",
+            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log0")));
+    group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
+
+    assertThat(group.completed(attend(), Result.class).needsOperator()).isFalse();
+  }
+
+  @Test
+  void theWebUiShowsWhichProcedureRunsAndWhy() throws Exception {
+    overflow("log0");
+    group.servers.holdStill();
+    attend();
+    group.until(() -> group.servers.journal().contains("s0 Start"));
+
+    assertThat(
+            group.details(new Started(group.runs.find("recover/log0"), Started.How.ATTACHED, "")))
+        .contains("**Procedure:** log overflow, because s0 discarded");
+  }
+
+  @Test
+  void aRecoveryThatIsAlreadyRunningIsAwaited() throws Exception {
+    overflow("log0");
+    group.servers.holdStill();
+    group.runs.start(new RecoverWorkflow.Input("log0", null));
+    Started run = attend();
+    group.until(() -> group.status(run).step().equals("waiting for recover/log0"));
+
+    group.servers.resume();
+
+    assertThat(group.completed(run, Result.class).recovered()).containsExactly("log0");
+  }
+}
