@@ -17,7 +17,7 @@ import (
 )
 
 // The web UI acts as an operator. A browser has no certificate, so the UI answers only below a path that nobody else knows, and only to
-// pages of its own. The exception is the page in link.go, which contains no secret.
+// pages of its own. The exceptions are renderPath and the page in link.go, which contain no secret.
 func newUI(settings *Settings) (*http.Server, error) {
 	place, err := url.Parse(settings.UI)
 	if err != nil || len(place.Path) < 17 {
@@ -56,12 +56,20 @@ func newUI(settings *Settings) (*http.Server, error) {
 	return &http.Server{Addr: place.Host, Handler: guard(place, pages), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}, nil
 }
 
+const renderPath = "/render"
+
 // Whoever forwards the port may call it by another name.
 func guard(place *url.URL, pages http.Handler) http.Handler {
 	prefix := []byte(place.Path + "/")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == linkPath {
 			serveLink(w)
+			return
+		}
+		// The UI shows the details of a run in a frame from this fixed path. The page only formats the text in its own address, and
+		// runs no scripts.
+		if r.URL.EscapedPath() == renderPath && r.Header.Get("Sec-Fetch-Site") != "cross-site" {
+			pages.ServeHTTP(w, r)
 			return
 		}
 		path := []byte(r.URL.Path + "/")

@@ -156,6 +156,15 @@ class ClosedTemporalIT {
     assertThat(status(ui + runs, "Origin", "http://evil.example")).isEqualTo(404);
   }
 
+  /** The UI loads the details of a run from this path, without its own prefix. */
+  @Test
+  void theDetailsOfARunAreRenderedExceptForOtherSites() throws Exception {
+    String render = URI.create(temporal.uiUrl()).resolve("/render?content=details").toString();
+
+    assertThat(status(render)).isEqualTo(200);
+    assertThat(status(render, "Sec-Fetch-Site", "cross-site")).isEqualTo(404);
+  }
+
   /** Rule W10. */
   @Test
   void thePageForLinksIsOpenToAllButContainsNoSecret() throws Exception {
