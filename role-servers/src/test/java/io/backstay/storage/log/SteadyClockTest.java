@@ -33,7 +33,8 @@ class SteadyClockTest {
       super(Time.system());
     }
 
-    void pass(Duration time) {
+    /** Atomic, or a background thread could see the wall clock jump ahead of the other one. */
+    synchronized void pass(Duration time) {
       wall = wall.plus(time);
       nanos.addAndGet(time.toNanos());
     }
@@ -49,12 +50,12 @@ class SteadyClockTest {
     }
 
     @Override
-    public Instant now() {
+    public synchronized Instant now() {
       return wall;
     }
 
     @Override
-    public long nanos() {
+    public synchronized long nanos() {
       return nanos.get();
     }
   }
