@@ -5,6 +5,8 @@ import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.run.RunHandle;
+import io.backstay.client.status.BucketClient;
+import io.backstay.client.status.BucketStatus;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Step;
@@ -101,6 +103,7 @@ final class RecoverySession implements AutoCloseable {
 
   private Repairs takeOperatorSteps() throws RefusedException, IOException, InterruptedException {
     if (!pending.isEmpty()) repairServers();
+    awaitBucketChecks();
     confirmLosses();
     List<String> diskRuns = new ArrayList<>();
     for (GroupRecoveryPlan.DiskRepair repair : GroupRecoveryChoice.plan(found.problems()).disks())
@@ -122,6 +125,25 @@ final class RecoverySession implements AutoCloseable {
     pending = Set.of();
     // A replaced archive may have to fetch points, so it needs its buckets before anything else.
     if (shell.localGroup().shareBuckets() || hasSteps) found = shell.localGroup().diagnose(volume);
+  }
+
+  /**
+   * The run fetches from the bucket that has the newest point. A new archive knows which one that
+   * is only after it has checked them all, so a download cannot be announced earlier.
+   */
+  private void awaitBucketChecks() throws RefusedException, IOException, InterruptedException {
+    List<String> sources = GroupRecoveryChoice.plan(found.problems()).fetchSources();
+    if (sources.isEmpty()) return;
+    BucketClient buckets = group.client().buckets();
+    List<BucketStatus> all = buckets.status(Optional.empty()).value();
+    if (all.size() < 2 || all.stream().map(BucketStatus::name).noneMatch(sources::contains)) return;
+    for (BucketStatus bucket : all) {
+      if (bucket.checked().isPresent()) continue;
+      shell.note("looking for points in " + bucket.name());
+      for (String why : buckets.check(bucket.name(), false).value().getFirst().trouble())
+        shell.note("any newer points in %s cannot be used: %s".formatted(bucket.name(), why));
+    }
+    found = shell.localGroup().diagnose(volume);
   }
 
   /** Asks now about each loss that the run will ask about, so that it need not wait. */
