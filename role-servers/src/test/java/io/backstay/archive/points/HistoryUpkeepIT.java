@@ -3,6 +3,7 @@ package io.backstay.archive.points;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.Time;
+import io.backstay.twin.Await;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -18,6 +19,9 @@ class HistoryUpkeepIT {
       ground.add(aged.sizeBytes());
       aged.writeTo(ground.store, HistoryGround.VOLUME, Time.system());
       ground.openAgain();
+      // A long history is opened in the background.
+      Await.until(
+          "the history is open", () -> ground.histories.open().containsKey(HistoryGround.VOLUME));
       var upkeep =
           new HistoryUpkeep(
               ground.histories,
