@@ -45,7 +45,7 @@ public final class PointActivitiesImpl implements PointActivities {
   /** Skips unreachable servers, because they resume sending on their own when they come back. */
   @Override
   public void sendAgain(ProtectionRecord record) {
-    calls.askThoseThere(record.senders(), new Command.Kick(record.volume()), Reply.Done.class);
+    calls.kick(record);
   }
 
   private final class Watcher {

@@ -94,6 +94,13 @@ public final class ServerCalls {
     return Map.copyOf(answers);
   }
 
+  /** Tells the volume's senders to retry their transfers now. Returns whether all have accepted. */
+  public boolean kick(ProtectionRecord record) {
+    return askThoseThere(record.senders(), new Command.Kick(record.volume()), Reply.Done.class)
+        .keySet()
+        .containsAll(record.senders());
+  }
+
   private <T extends Reply> Optional<T> tryToAsk(
       String server, Command command, Class<T> expected) {
     for (int tries = 1; ; tries++) {

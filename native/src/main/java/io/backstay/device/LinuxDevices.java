@@ -223,7 +223,7 @@ public final class LinuxDevices implements Devices {
     try (PathHandle parent = PathHandle.directory(absolute(path).getParent())) {
       if (parent.delete(absolute(path).getFileName().toString())) parent.sync();
     } catch (NoSuchFileException e) {
-      // It is gone with its directory.
+      // The parent directory has been deleted, and the file with it.
     }
   }
 

@@ -28,7 +28,7 @@ public final class PeriodicTask {
     void run() throws Exception;
   }
 
-  /** A time on both clocks, because the wall clock may jump. */
+  /** A wall-clock time for reports, with its monotonic time for measuring durations. */
   private record Moment(Instant time, long nanos) {}
 
   private record Failing(Moment since, long lastNanos, String reason) {}

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListSet;
 
 /** Implements {@link GroupRecoveryActivities} with requests to the servers. */
 public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diagnoser, Time time)
@@ -49,18 +50,21 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
   }
 
   @Override
-  public void resumeTransfers(List<String> volumes) {
+  public List<String> resumeTransfers(List<String> volumes) {
     CatalogView view = calls.catalog();
+    Set<String> resumed = new ConcurrentSkipListSet<>();
     List<Runnable> requests = new ArrayList<>();
     for (String volume : volumes) {
       ProtectionRecord record = view.volumes().get(volume);
       // In parallel, so that an unreachable proxy costs one timeout, and not one for each volume.
       if (record != null)
-        requests.add(() ->
-            calls.askThoseThere(record.senders(), new Command.Kick(volume), Reply.Done.class));
+        requests.add(() -> {
+          if (calls.kick(record)) resumed.add(volume);
+        });
     }
     try {
       time.forkAll("resume transfers", requests).await(Duration.ofSeconds(10));
+      return List.copyOf(resumed);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -68,16 +72,16 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
   }
 
   @Override
-  public void rebuildPool(String archive) {
-    calls.ask(archive, new PoolCommand.RepairPool(), Reply.Done.class);
+  public boolean rebuildPool(String archive) {
+    return calls.askIfThere(archive, new PoolCommand.RepairPool(), Reply.Done.class).isPresent();
   }
 
   @Override
-  public List<String> checkBuckets(List<String> sources) {
+  public void checkBuckets(List<String> sources) {
     Map<String, List<BucketFacts>> byArchive = buckets();
     Set<String> names = new TreeSet<>();
     byArchive.values().forEach(buckets -> buckets.forEach(bucket -> names.add(bucket.name())));
-    if (names.size() < 2 || Collections.disjoint(names, sources)) return List.of();
+    if (names.size() < 2 || Collections.disjoint(names, sources)) return;
     byArchive.forEach((archive, buckets) -> {
       for (BucketFacts bucket : buckets)
         if (bucket.check().isEmpty())
@@ -96,7 +100,6 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
     }
-    return List.copyOf(names);
   }
 
   /** The buckets of the reachable archives. */

@@ -6,16 +6,17 @@ import io.backstay.model.PoolWork;
 import io.backstay.workflow.core.Summary;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.recovery.GroupRecoveryPlan;
+import io.backstay.workflow.recovery.GroupRecoveryPlan.Affected;
 import io.backstay.workflow.recovery.GroupRecoveryPlan.DiskRepair;
 import io.backstay.workflow.recovery.HealWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /** Sorts the findings of a diagnosis by the procedure that repairs them. */
 public final class GroupRecoveryChoice {
@@ -30,34 +31,33 @@ public final class GroupRecoveryChoice {
   private GroupRecoveryChoice() {}
 
   public static GroupRecoveryPlan plan(List<Problem> problems) {
-    SortedMap<String, String> unreachable = new TreeMap<>();
-    SortedMap<String, String> stalled = new TreeMap<>();
-    SortedMap<String, String> volumes = new TreeMap<>();
-    SortedMap<String, String> losses = new TreeMap<>();
-    Set<String> sources = new TreeSet<>();
-    for (Problem problem : problems) {
-      String reason = Summary.cut(String.join("; ", problem.evidence()), REASON_BYTES_MAX);
-      if (UNREACHABLE.contains(problem.kind())) unreachable.put(problem.about(), reason);
-      if (isStalledTransfer(problem)) stalled.put(problem.about(), reason);
-      if (!problem.isOfCopy()) continue;
-      volumes.putIfAbsent(problem.about(), reason);
-      if (!problem.remedy().loses().isEmpty())
-        losses.merge(problem.about(), problem.remedy().loses(), "%s; %s"::formatted);
-      for (ReplicateWorkflow.Input copy : replications(problem))
-        if (copy.archive() != null) sources.add(copy.archive());
-    }
     return new GroupRecoveryPlan(
-        unreachable,
-        stalled,
+        affected(problems, problem -> UNREACHABLE.contains(problem.kind())),
+        affected(problems, GroupRecoveryChoice::isStalledTransfer),
         problems.stream().flatMap(problem -> diskRepair(problem).stream()).toList(),
-        List.copyOf(sources),
-        volumes,
-        losses,
+        problems.stream()
+            .filter(Problem::isOfCopy)
+            .flatMap(problem -> replications(problem).stream())
+            .map(ReplicateWorkflow.Input::archive)
+            .filter(Objects::nonNull)
+            .distinct()
+            .sorted()
+            .toList(),
+        affected(problems, Problem::isOfCopy),
         problems.stream()
             .filter(problem -> diskRepair(problem).isEmpty())
             .limit(REMAINING_MAX)
             .map(GroupRecoveryChoice::describe)
             .toList());
+  }
+
+  private static Affected affected(List<Problem> problems, Predicate<Problem> filter) {
+    List<Problem> matching =
+        problems.stream().filter(filter).sorted(Comparator.comparing(Problem::about)).toList();
+    String example = matching.isEmpty() ? "" : String.join("; ", matching.getFirst().evidence());
+    return new Affected(
+        matching.stream().map(Problem::about).distinct().toList(),
+        Summary.cut(example, REASON_BYTES_MAX));
   }
 
   /** One line for a finding that was not repaired. */

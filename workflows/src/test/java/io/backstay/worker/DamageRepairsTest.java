@@ -82,7 +82,7 @@ class DamageRepairsTest {
     check();
 
     assertThat(((Outcome.Failed) outcome).refusal().message())
-        .contains("still damaged on a0 after 3 days");
+        .contains("still damaged on a0 after 3 daily attempts");
     assertThat(started)
         .hasSize(6)
         .containsSequence(OperationKind.HEAL, OperationKind.HASH_BACKUP, OperationKind.HEAL);

@@ -7,6 +7,8 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.Way;
+import io.backstay.planning.GroupRecoveryChoice;
+import io.backstay.wire.Cbor;
 import io.backstay.workflow.recovery.OperatorActivities.Repairs;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
@@ -92,7 +94,14 @@ class RecoverGroupRunsIT {
         group.completed(group.startRaw("RecoverGroup", "from-the-ui", "{}"), Result.class);
 
     assertThat(result.recovered()).containsExactly("log0", "log1");
-    assertThat(result.lost()).containsExactly("log0: some points", "log1: some points");
+    for (String volume : result.recovered()) {
+      var child = new Started(group.runs.find("recover/" + volume), Started.How.ATTACHED, "");
+      assertThat(result.lost())
+          .contains(
+              volume
+                  + ": "
+                  + group.completed(child, RecoverWorkflow.Result.class).lost().getFirst());
+    }
     assertThat(group.servers.points("log1")).hasSizeGreaterThan(4);
   }
 
@@ -133,6 +142,54 @@ class RecoverGroupRunsIT {
     group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
 
     assertThat(group.completed(attend(), Result.class).needsOperator()).isFalse();
+  }
+
+  @Test
+  void aRetryThatNoServerAcceptedIsNotListedAsDone() throws Exception {
+    problems.add(
+        new Problem(
+            Problem.Kind.LOG_LATE,
+            Problem.Subject.volumeAt("log9", "s0"),
+            "refused",
+            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log9"))));
+
+    Result result = group.completed(attend(), Result.class);
+
+    assertThat(result.steps()).isEmpty();
+    assertThat(result.warnings()).singleElement().asString().contains("log9");
+  }
+
+  @Test
+  void anUnreachablePoolDoesNotDelayTheVolumes() throws Exception {
+    overflow("log0");
+    problems.add(
+        new Problem(
+            Problem.Kind.POOL_REBUILDING,
+            Problem.Subject.server("a9"),
+            "a disk has failed",
+            Remedy.harmless(Way.REBUILD, new Step.StartRepair("a9"))));
+
+    Result result = group.completed(attend(), Result.class);
+
+    assertThat(result.recovered()).containsExactly("log0");
+    assertThat(result.warnings())
+        .singleElement()
+        .asString()
+        .contains("could not rebuild the pool of a9");
+  }
+
+  @Test
+  void thePlanForThousandsOfVolumesFitsIntoAPayload() throws Exception {
+    for (int i = 0; i < 5000; i++)
+      problems.add(
+          new Problem(
+              Problem.Kind.LOG_LATE,
+              Problem.Subject.volumeAt("log" + i, "s0"),
+              "x".repeat(300),
+              Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log" + i))));
+
+    assertThat(Cbor.json().writeValueAsBytes(GroupRecoveryChoice.plan(problems)).length)
+        .isLessThan(100_000);
   }
 
   @Test

@@ -73,7 +73,7 @@ final class TestGroup implements AutoCloseable {
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   final Runs runs;
 
-  /** What a group recovery finds. */
+  /** Supplies the problems that the RecoverGroup workflow diagnoses. */
   volatile GroupDiagnoser diagnoser = List::of;
 
   private final TestWorkflowEnvironment temporal;

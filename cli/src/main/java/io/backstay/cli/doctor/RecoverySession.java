@@ -96,8 +96,8 @@ final class RecoverySession implements AutoCloseable {
   private boolean needsRun() {
     GroupRecoveryPlan plan = GroupRecoveryChoice.plan(found.problems());
     return hasReplacedProxy
-        || !plan.volumes().isEmpty()
-        || !plan.stalled().isEmpty()
+        || !plan.volumes().names().isEmpty()
+        || !plan.stalled().names().isEmpty()
         || !plan.disks().isEmpty();
   }
 

@@ -101,8 +101,8 @@ class ServerRepairsTest {
             "connection refused",
             Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("v")));
     assertThat(plan(false, found(late))).isEmpty();
-    assertThat(GroupRecoveryChoice.plan(List.of(late, late, away("a0", UP))).stalled())
-        .containsOnlyKeys("v");
+    assertThat(GroupRecoveryChoice.plan(List.of(late, late, away("a0", UP))).stalled().names())
+        .containsExactly("v");
   }
 
   @Test

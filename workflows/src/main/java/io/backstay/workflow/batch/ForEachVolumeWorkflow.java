@@ -152,16 +152,22 @@ public interface ForEachVolumeWorkflow {
    * @param skipped volumes that were left to a run already in progress, or to the schedule's next
    *     round
    * @param failed the failure reasons by volume; returned only by a continuation run
+   * @param lost what recoveries have lost, as "VOLUME: description"
+   * @param warnings the remaining problems of recovered volumes, in the same form
    */
   record Result(
       String run,
       List<String> done,
       List<String> nothingToDo,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> skipped,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> failed) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> failed,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> lost,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> warnings) {
     public Result {
       skipped = skipped == null ? List.of() : skipped;
       failed = failed == null ? Map.of() : failed;
+      lost = lost == null ? List.of() : lost;
+      warnings = warnings == null ? List.of() : warnings;
     }
   }
 

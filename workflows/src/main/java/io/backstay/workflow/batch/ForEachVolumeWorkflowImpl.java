@@ -27,6 +27,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -61,6 +63,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       new ChildRuns<>(steps.notes(), Object.class, result -> !foundNoGap(result));
   private final List<Promise<Void>> children = new ArrayList<>();
   private final List<String> skipped = new ArrayList<>();
+  private final List<String> lost = new ArrayList<>();
+  private final List<String> warnings = new ArrayList<>();
   private Input input;
   private RoundId id;
   private ForEachPlan plan;
@@ -86,7 +90,30 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
     if (input.rest() == null && !runs.failed().isEmpty())
       throw RefusalFailure.of(plan.refusal(runs.failed()));
     steps.notes().over();
-    return new Result(input.run(), runs.done(), runs.nothingToDo(), skipped, runs.failed());
+    return new Result(
+        input.run(),
+        runs.done(),
+        runs.nothingToDo(),
+        skipped,
+        runs.failed(),
+        withReports(lost, "lost"),
+        withReports(warnings, "left"));
+  }
+
+  /** Adds a line for each child whose result has entries in this field of a recovery's result. */
+  private List<String> withReports(List<String> ofContinuation, String field) {
+    List<String> lines = new ArrayList<>(ofContinuation);
+    if (!input.run().equals("Recover")) return lines;
+    new TreeMap<>(runs.results())
+        .forEach((volume, result) -> {
+          if (result instanceof Map<?, ?> fields
+              && fields.get(field) instanceof List<?> entries
+              && !entries.isEmpty()) {
+            String text = entries.stream().map(String::valueOf).collect(Collectors.joining("; "));
+            lines.add(volume + ": " + ChildRuns.limited(text, lines.size()));
+          }
+        });
+    return lines;
   }
 
   /** Adds and moves the volumes of virtual machines. One that fails does not stop the others. */
@@ -222,6 +249,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       runs.done().addAll(result.done());
       runs.nothingToDo().addAll(result.nothingToDo());
       skipped.addAll(result.skipped());
+      lost.addAll(result.lost());
+      warnings.addAll(result.warnings());
       result.failed().forEach(runs::fail);
     } catch (TemporalFailure e) {
       if (CancellationScope.current().isCancelRequested()) throw e;

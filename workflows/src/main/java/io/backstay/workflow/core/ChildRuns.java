@@ -75,9 +75,12 @@ public final class ChildRuns<R> {
   }
 
   public void fail(String volume, String reason) {
-    failed.put(
-        volume,
-        failed.size() < REASONS_MAX ? Summary.cut(reason, REASON_BYTES_MAX) : "see its run");
+    failed.put(volume, limited(reason, failed.size()));
+  }
+
+  /** Shortens the text about one child, so that the parent's result fits into a payload. */
+  public static String limited(String text, int earlierTexts) {
+    return earlierTexts < REASONS_MAX ? Summary.cut(text, REASON_BYTES_MAX) : "see its run";
   }
 
   /** Runs the children of a plan, a few at a time. Returns when all have finished. */

@@ -112,10 +112,7 @@ public final class RunSteps {
         "waiting for approval: backstay run approve " + Workflow.getInfo().getWorkflowId();
     notes.at(waiting);
     try {
-      call(() -> {
-        stub(OperationActivities.class, WATCH, waiting).awaitGrant(originalRun());
-        return null;
-      });
+      run(() -> stub(OperationActivities.class, WATCH, waiting).awaitGrant(originalRun()));
     } catch (TemporalFailure e) {
       endForGood(); // Revoke any approval that arrives concurrently.
       throw e;
@@ -213,18 +210,13 @@ public final class RunSteps {
   private void endForGood() {
     String ending = "record that this run has ended";
     notes.at(ending);
-    detached(() -> {
-      reservations(ending).endRun(originalRun());
-      return null;
-    });
+    runDetached(() -> reservations(ending).endRun(originalRun()));
   }
 
   private void release(Reservation held) {
     notes.at("releasing " + held.volume());
-    detached(() -> {
-      reservations("release " + held.volume()).release(held.volume(), held.epoch());
-      return null;
-    });
+    runDetached(
+        () -> reservations("release " + held.volume()).release(held.volume(), held.epoch()));
     notes.did("released " + held.volume());
   }
 
@@ -280,10 +272,7 @@ public final class RunSteps {
 
   private void stop(Order order, String doing) {
     notes.at("stopping: " + doing, order);
-    detached(() -> {
-      stub(OperationActivities.class, SHORT, "stop: " + doing).cancel(order);
-      return null;
-    });
+    runDetached(() -> stub(OperationActivities.class, SHORT, "stop: " + doing).cancel(order));
   }
 
   private static CanceledFailure cancelled(String doing) {
@@ -309,10 +298,8 @@ public final class RunSteps {
 
   private void releasePoint(Order order, String point) {
     notes.at("releasing " + point);
-    detached(() -> {
-      stub(OperationActivities.class, SHORT, "release " + point).releaseHold(order);
-      return null;
-    });
+    runDetached(
+        () -> stub(OperationActivities.class, SHORT, "release " + point).releaseHold(order));
   }
 
   public Signed writeRecord(long epoch, ProtectionRecord record) {
@@ -363,10 +350,7 @@ public final class RunSteps {
 
   /** Like {@link #call(Class, String, Function)}, for an activity without a result. */
   public <A> void send(Class<A> activities, String summary, Consumer<A> activity) {
-    call(() -> {
-      activity.accept(stub(activities, SHORT, summary));
-      return null;
-    });
+    run(() -> activity.accept(stub(activities, SHORT, summary)));
   }
 
   /** Like {@link #call(Class, String, Function)}, for an activity that may take half a minute. */
@@ -377,6 +361,11 @@ public final class RunSteps {
   /** Like {@link #call(Class, String, Function)}, for a long activity that sends heartbeats. */
   public <A, R> R await(Class<A> activities, String summary, Function<A, R> activity) {
     return result(() -> activity.apply(stub(activities, WATCH, summary)));
+  }
+
+  /** Like {@link #await}, for an activity without a result. */
+  public <A> void awaitCompletion(Class<A> activities, String summary, Consumer<A> activity) {
+    run(() -> activity.accept(stub(activities, WATCH, summary)));
   }
 
   private ReservationActivities reservations(String summary) {
@@ -390,6 +379,13 @@ public final class RunSteps {
     } catch (ActivityFailure e) {
       throw endedByCancel(e) ? cancelled(notes.step()) : unwrapped(e);
     }
+  }
+
+  private void run(Runnable activity) {
+    call(() -> {
+      activity.run();
+      return null;
+    });
   }
 
   private <R> R result(Supplier<R> activity) {
@@ -411,6 +407,11 @@ public final class RunSteps {
     @SuppressWarnings("unchecked")
     R typed = (R) result[0];
     return typed;
+  }
+
+  /** Like {@link #detached(Supplier)}, for work without a result. */
+  public void runDetached(Runnable work) {
+    Workflow.newDetachedCancellationScope(() -> run(work)).run();
   }
 
   /** Whether another run has taken over the volume. If so, nothing is rolled back (rule K2). */

@@ -9,17 +9,23 @@ public interface GroupRecoveryActivities {
   /** Queries all servers. Takes up to half a minute if some do not respond. */
   GroupRecoveryPlan diagnoseGroup(RecoverGroupWorkflow.Input input);
 
-  /** Tells the servers of these volumes to retry their failed transfers now. */
-  void resumeTransfers(List<String> volumes);
+  /**
+   * Tells the servers of these volumes to retry their failed transfers now.
+   *
+   * @return the volumes whose servers have all accepted the request
+   */
+  List<String> resumeTransfers(List<String> volumes);
 
-  /** Lets the archive's pool rebuild its missing shards at full speed. */
-  void rebuildPool(String archive);
+  /**
+   * Lets the archive's pool rebuild its missing shards at full speed.
+   *
+   * @return false if the archive is unreachable or has refused
+   */
+  boolean rebuildPool(String archive);
 
   /**
    * If one of the sources is a bucket and there are several, waits until the archives have listed
    * them all. Only then do they know which has the newest restore point.
-   *
-   * @return the buckets that were checked
    */
-  List<String> checkBuckets(List<String> sources);
+  void checkBuckets(List<String> sources);
 }

@@ -1,27 +1,39 @@
 package io.backstay.workflow.recovery;
 
+import io.backstay.model.Names;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import java.util.List;
-import java.util.SortedMap;
 
 /**
- * What a diagnosis of the group calls for. Each map leads from a name to the reason.
+ * What a diagnosis of the group calls for. Every poll records it in the history, so it has only the
+ * name of each volume.
  *
  * @param unreachable storage servers, proxies and archives that do not respond
  * @param stalled volumes whose failed transfers should be retried now
  * @param fetchSources archives and buckets from which restore points would be copied
  * @param volumes volumes that need a recovery of their own
- * @param losses what those recoveries are expected to lose, by volume
  * @param remaining describes all findings, except those that a disk repair is solving
  */
 public record GroupRecoveryPlan(
-    SortedMap<String, String> unreachable,
-    SortedMap<String, String> stalled,
+    Affected unreachable,
+    Affected stalled,
     List<DiskRepair> disks,
     List<String> fetchSources,
-    SortedMap<String, String> volumes,
-    SortedMap<String, String> losses,
+    Affected volumes,
     List<String> remaining) {
+
+  /**
+   * The servers or volumes that need the same procedure.
+   *
+   * @param names sorted
+   * @param example the finding for the first name; empty if there are no names
+   */
+  public record Affected(List<String> names, String example) {
+    String reason() {
+      return "of %s (%s)".formatted(Names.some(names), example);
+    }
+  }
+
   /**
    * A repair of a pool that only adds: it never gives up, drains or initializes a disk.
    *

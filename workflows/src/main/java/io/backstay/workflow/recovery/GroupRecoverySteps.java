@@ -5,7 +5,6 @@ import io.backstay.model.Names;
 import io.backstay.model.RefusalCode;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.ChildRun;
-import io.backstay.workflow.core.ChildRuns;
 import io.backstay.workflow.core.LaterRun;
 import io.backstay.workflow.core.PollTimer;
 import io.backstay.workflow.core.RoundActivities;
@@ -14,10 +13,12 @@ import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.recovery.OperatorActivities.Repairs;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.temporal.activity.ActivityOptions;
+import io.temporal.api.enums.v1.TimeoutType;
 import io.temporal.common.RetryOptions;
 import io.temporal.failure.ActivityFailure;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.CanceledFailure;
+import io.temporal.failure.TimeoutFailure;
 import io.temporal.workflow.CancellationScope;
 import io.temporal.workflow.Workflow;
 import java.time.Duration;
@@ -89,7 +90,13 @@ final class GroupRecoverySteps {
     } catch (ActivityFailure e) {
       if (CancellationScope.current().isCancelRequested())
         throw new CanceledFailure("cancelled while " + doing);
-      steps.notes().did("no command is attached, so no server was restarted");
+      boolean wasUnclaimed =
+          e.getCause() instanceof TimeoutFailure timeout
+              && timeout.getTimeoutType() == TimeoutType.TIMEOUT_TYPE_SCHEDULE_TO_START;
+      if (wasUnclaimed) steps.notes().did("no command is attached, so no server was restarted");
+      else
+        warnings.add(
+            "the command was interrupted, so any servers that it restarted are not listed");
       return Optional.empty();
     }
   }
@@ -114,22 +121,27 @@ final class GroupRecoverySteps {
   }
 
   void resumeTransfers() {
-    List<String> volumes = List.copyOf(plan.stalled().keySet());
+    List<String> volumes = plan.stalled().names();
     String doing = "retry the transfers of " + Names.some(volumes);
     steps.notes().at(doing);
-    steps.send(GroupRecoveryActivities.class, doing, group -> group.resumeTransfers(volumes));
-    record(doing);
+    List<String> resumed =
+        steps.call(GroupRecoveryActivities.class, doing, group -> group.resumeTransfers(volumes));
+    if (!resumed.isEmpty()) record("retry the transfers of " + Names.some(resumed));
+    List<String> others =
+        volumes.stream().filter(Predicate.not(Set.copyOf(resumed)::contains)).toList();
+    if (!others.isEmpty())
+      warnings.add(
+          "not every server accepted the request to retry the transfers of " + Names.some(others));
   }
 
   void rebuildPool(String archive) {
     String doing = "rebuild the pool of %s at full speed".formatted(archive);
     steps.notes().at(doing);
-    try {
-      steps.send(GroupRecoveryActivities.class, doing, group -> group.rebuildPool(archive));
+    if (steps.call(GroupRecoveryActivities.class, doing, group -> group.rebuildPool(archive))) {
       record(doing + "; to follow it: backstay repair status");
-    } catch (ApplicationFailure e) {
+    } else {
       // The pool rebuilds by itself too, and the volumes must not wait for it.
-      warnings.add("could not %s: %s".formatted(doing, ChildRuns.reason(e)));
+      warnings.add("could not %s; see: backstay repair status".formatted(doing));
     }
   }
 
@@ -146,7 +158,7 @@ final class GroupRecoverySteps {
     if (plan.fetchSources().isEmpty()) return;
     String doing = "looking for the newest restore points";
     steps.notes().at(doing);
-    steps.await(
+    steps.awaitCompletion(
         GroupRecoveryActivities.class, doing, group -> group.checkBuckets(plan.fetchSources()));
   }
 
@@ -170,10 +182,10 @@ final class GroupRecoverySteps {
       lost.addAll(volume.lost());
       warnings.addAll(volume.left());
       single = Optional.of(volume);
-    } else {
+    } else if (result instanceof ForEachVolumeWorkflow.Result batch) {
       record("recover " + Names.some(volumes));
-      for (String volume : volumes)
-        if (plan.losses().containsKey(volume)) lost.add(volume + ": " + plan.losses().get(volume));
+      lost.addAll(batch.lost());
+      warnings.addAll(batch.warnings());
     }
     return true;
   }

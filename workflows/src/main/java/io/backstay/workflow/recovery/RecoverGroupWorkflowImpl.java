@@ -11,8 +11,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -45,9 +43,10 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
       List<DiskRepair> disks =
           plan.disks().stream().filter(disk -> repairedDisks.add(disk.id())).toList();
       if (!disks.isEmpty()) disks.forEach(this::failedDisk);
-      else if (!resumed.containsAll(plan.stalled().keySet())) serverRestarted(plan);
-      else if (!recovered.containsAll(plan.volumes().keySet())) recoverVolumes(plan);
-      else if (mayAwaitServers && !plan.unreachable().isEmpty()) mayAwaitServers = serverDown(plan);
+      else if (!resumed.containsAll(plan.stalled().names())) serverRestarted(plan);
+      else if (!recovered.containsAll(plan.volumes().names())) recoverVolumes(plan);
+      else if (mayAwaitServers && !plan.unreachable().names().isEmpty())
+        mayAwaitServers = serverDown(plan);
       else break;
     }
     Result result = group.finish(List.copyOf(recovered));
@@ -62,23 +61,21 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * @return whether a server has returned
    */
   private boolean serverDown(GroupRecoveryPlan plan) {
-    Set<String> down = plan.unreachable().keySet();
-    show(Procedure.SERVER_DOWN, plan.unreachable());
+    List<String> down = plan.unreachable().names();
+    steps.notes().procedure(Procedure.SERVER_DOWN.title(), plan.unreachable().reason());
     steps
         .notes()
-        .at(
-            "waiting for %s: run 'backstay recover run' on its host"
-                .formatted(Names.some(List.copyOf(down))));
+        .at("waiting for %s: run 'backstay recover run' on its host".formatted(Names.some(down)));
     return group.diagnoseUntil(
-        now -> !now.unreachable().keySet().containsAll(down), group.patience());
+        now -> !now.unreachable().names().containsAll(down), group.patience());
   }
 
   /** The same sections, after the restart: transfers that have failed are retried at once. */
   private void serverRestarted(GroupRecoveryPlan plan) {
-    show(Procedure.SERVER_DOWN, plan.stalled());
-    resumed.addAll(plan.stalled().keySet());
+    steps.notes().procedure(Procedure.SERVER_DOWN.title(), plan.stalled().reason());
+    resumed.addAll(plan.stalled().names());
     group.resumeTransfers();
-    group.diagnoseUntil(now -> now.stalled().isEmpty(), TRANSFER_WAIT);
+    group.diagnoseUntil(now -> now.stalled().names().isEmpty(), TRANSFER_WAIT);
   }
 
   /**
@@ -88,7 +85,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   private void proxyDataLost() {
     steps.notes().procedure(Procedure.PROXY_DATA_LOST.title(), "a proxy was replaced");
     steps.notes().at("waiting to see which changes are missing");
-    group.diagnoseUntil(now -> !now.volumes().isEmpty(), TRANSFER_WAIT);
+    group.diagnoseUntil(now -> !now.volumes().names().isEmpty(), TRANSFER_WAIT);
   }
 
   /**
@@ -103,20 +100,11 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   }
 
   private void recoverVolumes(GroupRecoveryPlan plan) {
-    SortedMap<String, String> volumes = new TreeMap<>(plan.volumes());
-    volumes.keySet().removeAll(recovered);
-    steps.notes().procedure("recover each volume", firstReason(volumes));
+    List<String> volumes =
+        plan.volumes().names().stream().filter(name -> !recovered.contains(name)).toList();
+    steps.notes().procedure("recover each volume", plan.volumes().reason());
     group.checkBuckets();
-    if (group.recover(List.copyOf(volumes.keySet()))) recovered.addAll(volumes.keySet());
+    if (group.recover(volumes)) recovered.addAll(volumes);
     group.diagnose();
-  }
-
-  private void show(Procedure procedure, SortedMap<String, String> reasons) {
-    steps.notes().procedure(procedure.title(), firstReason(reasons));
-  }
-
-  private static String firstReason(SortedMap<String, String> reasons) {
-    return "of %s (%s)"
-        .formatted(Names.some(List.copyOf(reasons.keySet())), reasons.get(reasons.firstKey()));
   }
 }

@@ -87,7 +87,7 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
   private Refusal stillDamaged() {
     return Refusal.of(
             RefusalCode.CORRUPT,
-            "%s is still damaged on %s after %d days"
+            "%s is still damaged on %s after %d daily attempts"
                 .formatted(input.volume(), input.archive(), DAYS_MAX))
         .found(tried.isEmpty() ? "no intact copy was reachable" : tried.getLast())
         .next("backstay doctor " + input.volume());
