@@ -130,12 +130,106 @@
       </dependency>
       <dependency>
         <groupId>io.backstay</groupId>
-        <artifactId>backstay-role-servers</artifactId>
+        <artifactId>backstay-server-core</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>io.backstay</groupId>
-        <artifactId>backstay-role-servers</artifactId>
+        <artifactId>backstay-diff</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-nbd</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-pool</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-bucket</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-catalog</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-storage</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-proxy</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-archive</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-vm</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-server-core</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-diff</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-nbd</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-pool</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-bucket</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-storage</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-archive</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-simulation</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
         <scope>test</scope>

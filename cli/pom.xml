@@ -25,7 +25,43 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-server-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-diff</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-nbd</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-pool</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-bucket</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-catalog</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-storage</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-proxy</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-archive</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-vm</artifactId>
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
@@ -108,7 +144,37 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-server-core</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-nbd</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-storage</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-archive</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-pool</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-simulation</artifactId>
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>

@@ -26,21 +26,21 @@ run_test() {
   started=$(date +@%s.%N)
   maven verify "$@"
   # Maven can require a match in every module or in none, but not in at least one.
-  [[ $* != *-D@(it.test|groups)=* || -n $(find "$root"/*/target -name 'TEST-*.xml' -newermt "$started" -print -quit) ]] ||
+  [[ $* != *-D@(it.test|groups)=* || -n $(find "$root"/{*,role-servers/*}/target -name 'TEST-*.xml' -newermt "$started" -print -quit) ]] ||
     die 1 "no test matches: $*"
 }
 run_lint() { lock; maven -Plint test-compile "$@"; }
 run_format() { lock; maven -q -Plint spotless:apply "$@"; }
 
 # The simulators are test code, because they open the JDK's internals.
-run_simulate() { run_from role-servers io.backstay.sim.Simulate "$@"; }
+run_simulate() { run_from role-servers/simulation io.backstay.sim.Simulate "$@"; }
 
 # run_from MODULE MAIN ARGUMENT...: becomes a program from the tests of a module.
 run_from() {
   local module=$1 main=$2 target=$root/$1/target started
   shift 2
   if [[ ! -e $target/run.classpath ||
-    -n $(find "$root"/pom.xml "$root"/*/pom.xml "$root"/*/src -newer "$target/run.stamp" -print -quit 2>&1) ]]; then
+    -n $(find "$root"/pom.xml "$root"/{*,role-servers/*}/pom.xml "$root"/{*,role-servers/*}/src -newer "$target/run.stamp" -print -quit 2>&1) ]]; then
     lock
     started=$(date +@%s.%N)
     compile -Psystem -pl "$module" dependency:build-classpath -Dmdep.outputFile=target/run.classpath
@@ -137,7 +137,7 @@ maven() {
   [[ $m2 -ef $(getent passwd "$EUID" | cut -d: -f6)/.m2 ]] || options=("-Dmaven.repo.local=$m2/repository")
   if [[ -e $incomplete ]]; then
     say "the previous build did not finish; compiling everything again"
-    rm -rf "$root"/*/target
+    rm -rf "$root"/{*,role-servers/*}/target
   fi
   require_space "$root" "$m2"
   touch "$incomplete"

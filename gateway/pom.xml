@@ -42,7 +42,7 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-catalog</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

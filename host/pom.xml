@@ -24,7 +24,31 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-server-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-nbd</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-pool</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-bucket</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-catalog</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-storage</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-vm</artifactId>
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
@@ -34,7 +58,7 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-server-core</artifactId>
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>

@@ -45,7 +45,7 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
-      <artifactId>backstay-role-servers</artifactId>
+      <artifactId>backstay-server-core</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -49,5 +49,5 @@ jobs:
           name: reports-${{ strategy.job-index }}
           path: |
             target/coverage
-            */target/surefire-reports
-            */target/failsafe-reports
+            **/target/surefire-reports
+            **/target/failsafe-reports

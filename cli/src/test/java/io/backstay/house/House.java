@@ -8,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -20,17 +19,6 @@ import java.util.stream.Stream;
  * exceptions.
  */
 final class House {
-  static final List<String> MODULES =
-      List.of(
-          "wire-protocol",
-          "native",
-          "role-servers",
-          "activities",
-          "workflows",
-          "client",
-          "gateway",
-          "host",
-          "cli");
 
   /** In a Maven reactor, a module is either a directory of classes or a jar. */
   private static final Pattern MODULE_OF_LOCATION =
@@ -83,7 +71,7 @@ final class House {
   /** All Java sources below {@code src/PART} of every module, by their path below the root. */
   static Map<String, String> sources(String part) {
     Map<String, String> sources = new TreeMap<>();
-    try (Stream<Path> modules = Files.list(root())) {
+    try (Stream<Path> modules = Files.walk(root(), 2)) {
       for (Path module : modules.filter(m -> Files.exists(m.resolve("pom.xml"))).toList()) {
         Path folder = module.resolve("src").resolve(part);
         if (Files.isDirectory(folder)) {

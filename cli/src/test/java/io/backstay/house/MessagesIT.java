@@ -75,7 +75,7 @@ class MessagesIT {
               .getCompilationUnit()
               .getSourceFile()
               .getName()
-              .matches(".*/(role-servers|wire-protocol)/src/.*");
+              .matches(".*/(role-servers/(?!vm/)[a-z]+|wire-protocol)/src/.*");
       return FOR_DEVELOPERS.contains(type) || isInternal && type.equals("IllegalArgumentException")
           ? null
           : super.visitNewClass(tree, nothing);

@@ -18,107 +18,56 @@ import org.junit.jupiter.api.Test;
 
 /** Checks the dependencies of modules against the table in docs/contributing/architecture.md. */
 class ModuleTableIT {
-  private static final Map<String, List<String>> OWN =
-      Map.of(
-          "wire-protocol",
-          List.of(),
-          "native",
-          List.of("wire-protocol"),
-          "role-servers",
-          List.of("native", "wire-protocol"),
-          "activities",
-          List.of("wire-protocol"),
-          "workflows",
-          List.of("activities", "wire-protocol"),
-          "client",
-          List.of("workflows", "activities", "native", "wire-protocol"),
-          "gateway",
-          List.of("client", "workflows", "wire-protocol"),
-          "host",
-          List.of("client", "workflows", "activities", "role-servers", "native", "wire-protocol"),
-          "cli",
-          List.of(
-              "gateway",
-              "host",
-              "client",
+  private static final String TEMPORAL = "io.temporal io.grpc com.google.protobuf com.uber.m3 ";
+
+  /** What a module may use: other modules, and the packages of libraries. */
+  private record Allowed(List<String> modules, List<String> packages) {}
+
+  private static final Map<String, Allowed> TABLE =
+      Map.ofEntries(
+          row("wire-protocol", "", ""),
+          row("native", "", "com.sun.jna com.sun.nio.file"),
+          row(
+              "core",
+              "native",
+              "io.micrometer io.netty org.bouncycastle net.openhft.hashing javax.net.ssl javax.security"),
+          row("diff", "", "org.xerial.snappy com.github.luben.zstd net.jpountz.lz4 org.tukaani.xz"),
+          row("nbd", "native core", "io.micrometer io.netty javax.net.ssl"),
+          row("pool", "core", ""),
+          row(
+              "bucket",
+              "native core",
+              "software.amazon.awssdk com.google.crypto.tink com.github.luben.zstd javax.crypto javax.net.ssl"),
+          row("catalog", "native core", "io.micrometer org.apache.ratis"),
+          row("storage", "native core nbd", "io.micrometer"),
+          row("proxy", "core diff", "io.micrometer"),
+          row("archive", "native core diff nbd pool bucket", "io.micrometer"),
+          row("vm", "native core nbd storage", "io.micrometer javax.xml org.w3c.dom org.xml.sax"),
+          row("activities", "", TEMPORAL + "io.micrometer"),
+          row(
               "workflows",
               "activities",
-              "role-servers",
-              "native",
-              "wire-protocol"));
+              TEMPORAL + "io.micrometer org.jspecify javax.crypto javax.net.ssl"),
+          row("client", "native activities workflows", ""),
+          row("gateway", "workflows client", "io.micrometer org.eclipse.jetty javax.net.ssl"),
+          row(
+              "host",
+              "native core nbd pool bucket catalog storage vm activities workflows client",
+              TEMPORAL
+                  + "io.micrometer org.bouncycastle javax.crypto javax.net.ssl javax.security"),
+          row(
+              "cli",
+              "native core diff nbd bucket catalog storage proxy archive vm activities workflows client gateway host",
+              TEMPORAL + "io.micrometer picocli com.google.zxing ch.qos.logback org.jspecify"));
 
-  private static final List<String> TEMPORAL =
-      List.of("io.temporal.", "io.grpc.", "com.google.protobuf.", "com.uber.m3.");
-
-  /** Packages of other projects, apart from java.*, that a module may use. */
-  private static final Map<String, List<String>> FOREIGN =
-      Map.of(
-          "wire-protocol",
-          List.of("com.fasterxml.jackson.", "org.slf4j."),
-          "native",
-          List.of("com.sun.jna.", "com.sun.nio.file.", "com.fasterxml.jackson."),
-          "role-servers",
-          List.of(
-              "io.netty.",
-              "org.apache.ratis.",
-              "org.bouncycastle.",
-              "net.openhft.hashing.",
-              "org.xerial.snappy.",
-              "com.github.luben.zstd.",
-              "net.jpountz.lz4.",
-              "org.tukaani.xz.",
-              "software.amazon.awssdk.",
-              "com.google.crypto.tink.",
-              "javax.crypto.",
-              "io.micrometer.",
-              "org.slf4j.",
-              "com.fasterxml.jackson.",
-              "com.sun.net.httpserver.",
-              "javax.net.ssl.",
-              "javax.security."),
-          "activities",
-          with(TEMPORAL, "org.slf4j.", "com.fasterxml.jackson.", "io.micrometer."),
-          "workflows",
-          with(
-              TEMPORAL,
-              "org.slf4j.",
-              "com.fasterxml.jackson.",
-              "io.micrometer.",
-              "org.jspecify.",
-              "javax.crypto.",
-              "javax.net.ssl."),
-          "client",
-          List.of("org.slf4j.", "com.fasterxml.jackson."),
-          "gateway",
-          List.of(
-              "org.eclipse.jetty.",
-              "io.micrometer.",
-              "org.slf4j.",
-              "com.fasterxml.jackson.",
-              "javax.net.ssl."),
-          "host",
-          with(
-              TEMPORAL,
-              "org.bouncycastle.",
-              "org.slf4j.",
-              "com.fasterxml.jackson.",
-              "javax.crypto.",
-              "javax.net.ssl.",
-              "javax.security.",
-              "javax.xml.",
-              "org.w3c.dom.",
-              "io.micrometer.",
-              "org.xml.sax."),
-          "cli",
-          with(
-              TEMPORAL,
-              "picocli.",
-              "com.google.zxing.",
-              "io.micrometer.",
-              "org.slf4j.",
-              "ch.qos.logback.",
-              "org.jspecify.",
-              "com.fasterxml.jackson."));
+  /** Adds what every module may use. The lists are separated by spaces. */
+  private static Map.Entry<String, Allowed> row(String module, String modules, String packages) {
+    return Map.entry(
+        module,
+        new Allowed(
+            List.of(("wire-protocol " + modules).split(" ")),
+            List.of(("java org.slf4j com.fasterxml.jackson " + packages).split(" "))));
+  }
 
   @Test
   void everyModuleNamesOnlyWhatTheTableAllows() {
@@ -132,8 +81,8 @@ class ModuleTableIT {
 
   @Test
   void everyModuleInTheTableIsFound() {
-    assertThat(House.MODULES).containsAll(OWN.keySet());
-    assertThat(House.classes().stream().map(House::moduleOf)).contains("wire-protocol", "cli");
+    assertThat(House.classes().stream().map(House::moduleOf).distinct())
+        .containsExactlyInAnyOrderElementsOf(TABLE.keySet());
   }
 
   @Test
@@ -193,13 +142,9 @@ class ModuleTableIT {
   private static boolean allowed(String module, JavaClass target) {
     if (target.getName().startsWith("io.backstay.")) {
       String other = House.moduleOf(target);
-      return other.equals(module) || OWN.get(module).contains(other);
+      return other.equals(module) || TABLE.get(module).modules().contains(other);
     }
-    return target.getName().startsWith("java.")
-        || FOREIGN.get(module).stream().anyMatch(target.getName()::startsWith);
-  }
-
-  private static List<String> with(List<String> some, String... more) {
-    return Stream.concat(some.stream(), List.of(more).stream()).toList();
+    return TABLE.get(module).packages().stream()
+        .anyMatch(prefix -> target.getName().startsWith(prefix + "."));
   }
 }

@@ -30,6 +30,10 @@ public record UdevMatch(String condition, boolean isPartition) {
     return Optional.of(new UdevMatch("ATTR{start}==\"%s\", %s".formatted(start, disk), true));
   }
 
+  public static boolean isUdevRunning() {
+    return Files.exists(Path.of("/run/udev/control"));
+  }
+
   private static boolean isUnique(LinuxIdentities.HardwareId id) throws IOException {
     int disks = 0;
     for (Path disk : LinuxStacks.list(Path.of("/sys/block"))) {

@@ -93,7 +93,8 @@ public final class Age {
   }
 
   private static Pool openPool(ServerConfig config, Directory archive) throws Exception {
-    Pool.Settings settings = config.pool().orElseThrow().settings(config.group(), config.name());
+    Pool.Settings settings =
+        Pool.Settings.of(config.pool().orElseThrow(), config.group(), config.name());
     Mounts mounts = new LinuxMounts(new Tools("")).withStandIns();
     ErasureCode code = IsalErasureCode.of(settings.scheme());
     return Pool.start(settings, archive, mounts, code, Time.system(), () -> {});

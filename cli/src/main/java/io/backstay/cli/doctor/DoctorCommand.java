@@ -1,10 +1,10 @@
 package io.backstay.cli.doctor;
 
+import io.backstay.archive.guestfs.GuestFileSystems;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.device.Tools;
-import io.backstay.host.file.GuestFileSystems;
 import io.backstay.model.Role;
 import java.util.Optional;
 import picocli.CommandLine.Command;

@@ -2,8 +2,8 @@ package io.backstay.cli.hook;
 
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.device.Tools;
-import io.backstay.host.hook.Hooks;
-import io.backstay.host.hook.Hooks.Hook;
+import io.backstay.hook.Hooks;
+import io.backstay.hook.Hooks.Hook;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;

@@ -55,7 +55,7 @@ final class Javadocs {
   private void read(Class<?> outermost) {
     String file = outermost.getName().replace('.', '/') + ".java";
     JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
-    try (Stream<Path> modules = Files.list(Schema.root());
+    try (Stream<Path> modules = Files.walk(Schema.root(), 2);
         StandardJavaFileManager files =
             compiler.getStandardFileManager(null, null, StandardCharsets.UTF_8)) {
       List<Path> sources =

@@ -4,6 +4,7 @@ import io.backstay.device.KernelDisk;
 import io.backstay.device.NbdNetlink;
 import io.backstay.device.SmallFile;
 import io.backstay.device.Tools;
+import io.backstay.device.UdevMatch;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -29,9 +30,6 @@ record HostDevices(String owner, Tools tools) {
 
   /** One file of udev properties for each disk, with either its volume or a tombstone. */
   private static final Path PROPERTIES = RUNTIME.resolve("devices");
-
-  /** Exists only while udev is running. */
-  static final Path UDEV_CONTROL = Path.of("/run/udev/control");
 
   private static final Path UDEV_RULES = Path.of("/run/udev/rules.d/59-backstay.rules");
 
@@ -216,7 +214,7 @@ record HostDevices(String owner, Tools tools) {
   }
 
   private void notifyUdev(KernelDisk disk) throws IOException, InterruptedException {
-    if (!Files.exists(UDEV_CONTROL)) return;
+    if (!UdevMatch.isUdevRunning()) return;
     if (!Files.exists(UDEV_RULES)) {
       Files.createDirectories(UDEV_RULES.getParent());
       Files.writeString(UDEV_RULES, RULES);

@@ -1,5 +1,6 @@
 package io.backstay.host.group;
 
+import io.backstay.device.OwnDirectory;
 import io.backstay.host.failure.SimulatedFailures;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;

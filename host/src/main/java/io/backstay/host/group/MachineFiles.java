@@ -1,6 +1,7 @@
 package io.backstay.host.group;
 
 import io.backstay.device.FileDirectory;
+import io.backstay.device.OwnDirectory;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;

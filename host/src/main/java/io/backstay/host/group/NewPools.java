@@ -149,7 +149,7 @@ public final class NewPools {
   /** Can be repeated. */
   public void create(GroupFile group, Time time) throws IOException, RefusedException {
     for (var pool : pools.entrySet())
-      Pool.create(pool.getValue().settings(group.group(), pool.getKey()), mounts, time);
+      Pool.create(Pool.Settings.of(pool.getValue(), group.group(), pool.getKey()), mounts, time);
   }
 
   Optional<ServerConfig.Disks> of(String server) {

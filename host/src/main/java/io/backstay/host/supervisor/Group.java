@@ -2,6 +2,7 @@ package io.backstay.host.supervisor;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.client.status.SimulatedFailure;
+import io.backstay.device.OwnDirectory;
 import io.backstay.device.SmallFile;
 import io.backstay.device.Tools;
 import io.backstay.host.attach.LocalAttachments;
@@ -14,7 +15,6 @@ import io.backstay.host.group.Layout;
 import io.backstay.host.group.MachineCertificates;
 import io.backstay.host.group.Member;
 import io.backstay.host.group.NodeLists;
-import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.group.Roster;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.Setup;

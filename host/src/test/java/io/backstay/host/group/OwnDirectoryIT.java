@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.backstay.device.OwnDirectory;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.file.Files;

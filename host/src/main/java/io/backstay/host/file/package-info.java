@@ -1,5 +1,0 @@
-/**
- * Reads individual files from a point. The point is exposed as a local file, and external tools
- * read its file systems.
- */
-package io.backstay.host.file;

@@ -1,2 +1,0 @@
-/** Administrator commands that run just before and after a backup's cut. */
-package io.backstay.host.hook;

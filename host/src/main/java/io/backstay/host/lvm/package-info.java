@@ -1,2 +1,0 @@
-/** Temporary LVM snapshots, which let a backup read a logical volume that is in use. */
-package io.backstay.host.lvm;

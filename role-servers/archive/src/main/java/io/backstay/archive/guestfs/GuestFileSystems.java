@@ -1,0 +1,83 @@
+package io.backstay.archive.guestfs;
+
+import io.backstay.archive.files.FileSystems;
+import io.backstay.device.Tools;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads file systems with this host's tools. Each open point has a directory below /tmp, because
+ * the unprivileged programs cannot enter the archive's directory.
+ */
+public final class GuestFileSystems implements FileSystems {
+  private static final Logger LOG = LoggerFactory.getLogger(GuestFileSystems.class);
+
+  private static final List<String> PROGRAMS =
+      List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv");
+
+  private final Tools tools;
+  private final Time time;
+  private final String prefix;
+  private final Appliances appliances;
+  private final AtomicLong opened = new AtomicLong(ProcessHandle.current().pid());
+
+  /**
+   * @param archive distinguishes this archive from the others on the host
+   */
+  public GuestFileSystems(Tools tools, Time time, String archive) {
+    this(tools, time, archive, Appliances.RUNNING_MAX);
+  }
+
+  GuestFileSystems(Tools tools, Time time, String archive, int appliancesMax) {
+    this.tools = tools;
+    this.time = time;
+    this.appliances = new Appliances(tools, time, appliancesMax);
+    this.prefix = "backstay-files-%s-".formatted(archive);
+  }
+
+  /** Why an archive on this host could not read single files; empty if it could. */
+  public static Optional<String> obstacle(Tools tools) {
+    return tools
+        .missing(PROGRAMS)
+        .map(missing ->
+            "archives on this host cannot restore single files without %s; on Debian and Ubuntu: apt install %s"
+                .formatted(missing, MountedExport.PACKAGES));
+  }
+
+  @Override
+  public Disk open(String nbdUri) throws RefusedException, IOException, InterruptedException {
+    tools.require(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
+    Path directory = Files.createTempDirectory(prefix);
+    UnprivilegedUser user = UnprivilegedUser.of(tools, directory, opened.incrementAndGet());
+    return PointFiles.of(
+        tools, user, appliances, new MountedExport(tools, time, user, nbdUri, directory));
+  }
+
+  /** Never fails, because single files are less important than the archive's start. */
+  @Override
+  public void cleanUp() {
+    Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
+    try (DirectoryStream<Path> left = Files.newDirectoryStream(temporary, prefix + "*")) {
+      for (Path directory : left)
+        // Anybody can create a directory or a link with such a name.
+        if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
+            && Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS)
+                .getName()
+                .equals(System.getProperty("user.name"))) MountedExport.remove(tools, directory);
+    } catch (IOException e) {
+      LOG.warn("could not remove {}/{}*: {}", temporary, prefix, e.toString());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,25 @@
+package io.backstay.archive.guestfs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.device.Tools;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class MissingProgramsIT {
+  @Test
+  void theProgramsForSingleFilesAreNamedUntilTheyAreInstalled(@TempDir Path bin)
+      throws IOException {
+    Tools tools = new Tools(bin.toString());
+    assertThat(GuestFileSystems.obstacle(tools).orElseThrow())
+        .contains("without nbdfuse", "apt install nbdfuse nbdkit fuse3");
+
+    for (String name : List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv"))
+      Files.createSymbolicLink(bin.resolve(name), Path.of("/bin/sh"));
+    assertThat(GuestFileSystems.obstacle(tools)).isEmpty();
+  }
+}

@@ -1,0 +1,25 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>io.backstay</groupId>
+    <artifactId>backstay-role-servers</artifactId>
+    <version>0.1.0-SNAPSHOT</version>
+  </parent>
+  <artifactId>backstay-proxy</artifactId>
+  <name>Backstay proxy server</name>
+  <description>Converts write logs to diffs, and sends them to the archives.</description>
+
+  <dependencies>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-server-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-diff</artifactId>
+    </dependency>
+  </dependencies>
+</project>

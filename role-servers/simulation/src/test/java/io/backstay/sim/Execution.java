@@ -1,0 +1,340 @@
+package io.backstay.sim;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.OperationReport;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Reservation;
+import io.backstay.model.Role;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.Time;
+import io.backstay.server.GroupKeys;
+import io.backstay.twin.MemoryNetwork;
+import io.backstay.wire.Command;
+import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * One worker's attempt at one run: the steps of all runs, as in the worker of the product (rules
+ * K2, K3, X10).
+ */
+public final class Execution {
+  private static final Duration POLL_EVERY = Duration.ofSeconds(1);
+  private static final Duration HEARD_EVERY = Duration.ofSeconds(8);
+  private static final Duration HOLD_FOR = Duration.ofHours(24);
+  private static final Duration RETRY_MAX = Duration.ofSeconds(10);
+  private static final int TURNS_MAX = 3;
+
+  private final SimulatedGroup group;
+  private final Engine engine;
+  private final StoredRun run;
+  private final long attempt;
+  private final Servers servers;
+  private final Time time;
+  private boolean detached;
+  private long heardNanos;
+
+  /** This attempt is no longer valid: another worker has the run, or the run has ended. */
+  public static final class ReplacedException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  /** A request to a server, retried until it is answered. */
+  public interface Activity<T> {
+    T answer() throws IOException, RefusedException, InterruptedException;
+  }
+
+  /** An operation at a server. */
+  public record Order(
+      String server, String operation, long epoch, Work work, Optional<Long> heldGid) {}
+
+  /** Work under a reservation. */
+  public interface UnderEpoch<T> {
+    T work(long epoch) throws RefusedException, StoredRun.CancelledException, InterruptedException;
+  }
+
+  Execution(
+      SimulatedGroup group, Engine engine, StoredRun run, long attempt, Engine.Worker worker) {
+    this.group = group;
+    this.engine = engine;
+    this.run = run;
+    this.attempt = attempt;
+    this.servers = worker.servers();
+    this.time = worker.time();
+    this.heardNanos = group.scheduler().nanos();
+  }
+
+  public boolean isCurrent() {
+    return run.isOpen() && run.attempt() == attempt;
+  }
+
+  public StoredRun thisRun() {
+    return run;
+  }
+
+  public Reply call(String server, Command command) throws IOException, InterruptedException {
+    return servers.call(server, command);
+  }
+
+  /** The reply, which must be of this kind. A refusal is thrown. */
+  public <T extends Reply> T ask(String server, Command command, Class<T> type)
+      throws IOException, RefusedException, InterruptedException {
+    Reply reply = call(server, command);
+    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+    return type.cast(reply);
+  }
+
+  /** Sends a command with an operator's identity, for commands that workers may not send. */
+  public <T extends Reply> T askAsOperator(String server, Command command, Class<T> type)
+      throws IOException, RefusedException, InterruptedException {
+    // Each call opens a connection: a shared one would stay locked if this worker were killed.
+    Peer self = new Peer(GroupKeys.GROUP, "operator", Role.OPERATOR);
+    Reply reply =
+        group.remote(self, new MemoryNetwork(group.wire(), self), time).call(server, command);
+    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+    return type.cast(reply);
+  }
+
+  /** One recorded step: all later attempts get its result. */
+  public <T> T step(String name, Activity<T> activity)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    while (!run.history().containsKey(name)) {
+      if (!isCurrent()) throw new ReplacedException();
+      if (run.cancelRequested() && !detached) throw new StoredRun.CancelledException();
+      Object result = attempted(activity);
+      if (!isCurrent()) throw new ReplacedException();
+      run.history().put(name, result);
+    }
+    Object known = run.history().get(name);
+    if (known instanceof Refusal refusal) throw new RefusedException(refusal);
+    @SuppressWarnings("unchecked")
+    T result = (T) known;
+    return result;
+  }
+
+  private <T> Object attempted(Activity<T> activity)
+      throws StoredRun.CancelledException, InterruptedException {
+    Duration delay = Duration.ofSeconds(1);
+    while (true) {
+      try {
+        return activity.answer();
+      } catch (RefusedException e) {
+        if (e.refusal().code().advice() != RefusalCode.Advice.RETRY) return superseded(e.refusal());
+      } catch (IOException e) {
+        // unreachable: retry
+      }
+      time.sleep(delay);
+      if (!isCurrent()) throw new ReplacedException();
+      if (run.cancelRequested() && !detached) throw new StoredRun.CancelledException();
+      delay = delay.multipliedBy(2);
+      if (delay.compareTo(RETRY_MAX) > 0) delay = RETRY_MAX;
+    }
+  }
+
+  /** Maps every refusal that means a lost reservation to one common refusal. */
+  private static Refusal superseded(Refusal refusal) {
+    return refusal.code().advice() == RefusalCode.Advice.FENCED
+        ? new Refusal(
+            RefusalCode.SUPERSEDED,
+            refusal.message(),
+            refusal.attempted(),
+            refusal.found(),
+            refusal.next())
+        : refusal;
+  }
+
+  /** Reserves the volume, does the work, and always releases the volume. */
+  public <T> T reserved(OperationKind kind, UnderEpoch<T> work)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    Reservation held = step("reserve", () -> reserve(kind));
+    T result;
+    try {
+      result = work.work(held.epoch());
+    } catch (RefusedException e) {
+      if (e.refusal().code() != RefusalCode.SUPERSEDED) release(held);
+      throw e;
+    } catch (StoredRun.CancelledException e) {
+      release(held);
+      throw e;
+    }
+    release(held);
+    return result;
+  }
+
+  private Reservation reserve(OperationKind kind)
+      throws IOException, RefusedException, InterruptedException {
+    Optional<Long> supersedes = Optional.empty();
+    for (int turn = 1; ; turn++) {
+      Reply reply =
+          call(
+              "c0",
+              new Command.Reserve(
+                  run.volume(), kind, run.workflowId(), run.runId(), "input", supersedes));
+      if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
+      Reply.Refused refused = (Reply.Refused) reply;
+      boolean over = refused.holder().filter(holder -> !engine.isOpen(holder)).isPresent();
+      if (!over || turn == TURNS_MAX) throw new RefusedException(refused.refusal());
+      supersedes = Optional.of(refused.holder().get().epoch());
+    }
+  }
+
+  private void release(Reservation held)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    detached(
+        "release",
+        () -> ask("c0", new Command.Release(held.volume(), held.epoch()), Reply.Done.class));
+  }
+
+  /** A step that is executed even after the run was cancelled. */
+  public <T> T detached(String name, Activity<T> activity)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    boolean before = detached;
+    detached = true;
+    try {
+      return step(name, activity);
+    } finally {
+      detached = before;
+    }
+  }
+
+  public Order order(String server, String step, long epoch, Work work) {
+    return new Order(server, run.runId() + "/" + step, epoch, work, Optional.empty());
+  }
+
+  public Order orderHolding(String server, String step, long gid, Work work) {
+    return new Order(server, run.runId() + "/" + step, 0, work, Optional.of(gid));
+  }
+
+  /** Starts one operation and watches it until it finishes. Stops it if the run is cancelled. */
+  public <T extends WorkResult> T carryOut(Order order, Class<T> type)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    try {
+      return type.cast(step("carry out " + order.operation(), () -> watched(order)));
+    } catch (StoredRun.CancelledException e) {
+      Optional<WorkResult> finished = detached("stop " + order.operation(), () -> stopped(order));
+      if (finished.isEmpty()) throw e;
+      return type.cast(finished.get());
+    }
+  }
+
+  /** Like {@link #carryOut}, for a run that was already cancelled. */
+  public <T extends WorkResult> T detachedOrder(Order order, Class<T> type)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    boolean before = detached;
+    detached = true;
+    try {
+      return carryOut(order, type);
+    } finally {
+      detached = before;
+    }
+  }
+
+  private WorkResult watched(Order order)
+      throws IOException, RefusedException, InterruptedException {
+    Command.Start start =
+        new Command.Start(order.operation(), run.volume(), order.epoch(), order.work());
+    boolean attached = false;
+    long heldNanos = Long.MIN_VALUE;
+    while (true) {
+      if (order.heldGid().isPresent() && group.scheduler().nanos() - heldNanos > 600_000_000_000L) {
+        takeHold(order);
+        heldNanos = group.scheduler().nanos();
+      }
+      Reply reply =
+          attached
+              ? call(order.server(), new Command.Watch(order.operation(), run.volume()))
+              : call(order.server(), start);
+      if (reply instanceof Reply.Refused refused) {
+        if (!attached || refused.refusal().code() != RefusalCode.UNKNOWN_OPERATION)
+          throw new RefusedException(refused.refusal());
+        attached = false;
+        continue;
+      }
+      OperationReport report = ((Reply.Operation) reply).report();
+      attached = report.state() != OperationReport.State.PARKED;
+      switch (report.state()) {
+        case DONE -> {
+          return report.result().orElseThrow();
+        }
+        case REFUSED -> throw new RefusedException(report.refusal().orElseThrow());
+        case CANCELLED ->
+            throw new RefusedException(RefusalCode.CANCELLED, "cancelled at its server");
+        case RUNNING, PARKED -> heartbeat();
+      }
+      time.sleep(POLL_EVERY);
+    }
+  }
+
+  /**
+   * Contacts the engine occasionally. This is the only time that a worker notices that its run has
+   * ended.
+   */
+  private void heartbeat() throws RefusedException, IOException {
+    if (group.scheduler().nanos() - heardNanos < HEARD_EVERY.toNanos()) return;
+    heardNanos = group.scheduler().nanos();
+    if (!isCurrent()) throw new ReplacedException();
+    if (run.cancelRequested() && !detached) throw new IOException("asked to stop");
+  }
+
+  private Optional<WorkResult> stopped(Order order)
+      throws IOException, RefusedException, InterruptedException {
+    Reply reply = call(order.server(), new Command.Cancel(order.operation(), run.volume()));
+    while (reply instanceof Reply.Operation(OperationReport report) && report.running()) {
+      time.sleep(POLL_EVERY);
+      reply = call(order.server(), new Command.Watch(order.operation(), run.volume()));
+    }
+    if (reply instanceof Reply.Operation(OperationReport report)) return report.result();
+    Refusal refusal = ((Reply.Refused) reply).refusal();
+    boolean gone =
+        refusal.code() == RefusalCode.UNKNOWN_OPERATION
+            || refusal.code() == RefusalCode.UNKNOWN_VOLUME
+            || refusal.code().advice() == RefusalCode.Advice.FENCED;
+    if (gone) return Optional.empty();
+    throw new RefusedException(refusal);
+  }
+
+  private Reply takeHold(Order order) throws IOException, RefusedException, InterruptedException {
+    return ask(
+        order.server(),
+        new Command.TakeHold(
+            order.operation(), run.volume(), order.heldGid().orElseThrow(), HOLD_FOR),
+        Reply.Done.class);
+  }
+
+  /** Holds the point before the operation starts, and releases it at the end. */
+  public <T extends WorkResult> T holding(Order order, Class<T> type)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    step("hold", () -> takeHold(order));
+    T result;
+    try {
+      result = carryOut(order, type);
+    } catch (RefusedException | StoredRun.CancelledException e) {
+      releaseHold(order);
+      throw e;
+    }
+    releaseHold(order);
+    return result;
+  }
+
+  private void releaseHold(Order order)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    detached(
+        "let go",
+        () ->
+            ask(
+                order.server(),
+                new Command.ReleaseHold(order.operation(), run.volume()),
+                Reply.Done.class));
+  }
+
+  @Override
+  public String toString() {
+    return "attempt " + attempt;
+  }
+}

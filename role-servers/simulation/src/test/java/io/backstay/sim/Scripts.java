@@ -1,0 +1,232 @@
+package io.backstay.sim;
+
+import io.backstay.model.Grant;
+import io.backstay.model.OperationKind;
+import io.backstay.model.PathPermission;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.GroupKeys;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** The six kinds of runs, with the same steps as the product's workflows. */
+final class Scripts {
+  private static final Duration GRANTED_FOR = Duration.ofHours(2);
+
+  private final SimulatedGroup group;
+  private long nonces;
+
+  Scripts(SimulatedGroup group) {
+    this.group = group;
+  }
+
+  /** An operator's grant for one destructive step. */
+  private Signed grant(Execution steps, String command, String target) {
+    return group
+        .keys()
+        .operator()
+        .sign(
+            new Grant(
+                GroupKeys.GROUP,
+                steps.thisRun().runId(),
+                command,
+                steps.thisRun().volume(),
+                Optional.empty(),
+                target,
+                Optional.empty(),
+                group.worldTime().now().plus(GRANTED_FOR),
+                "nonce-" + ++nonces));
+  }
+
+  StoredRun.Script fullBackup(String volume, long bytesPerSecondMax) {
+    Work work =
+        new Work.FullBackup(group.archive().name(), group.archive().address(), bytesPerSecondMax);
+    return steps ->
+        steps.reserved(
+            OperationKind.FULL_BACKUP,
+            epoch -> {
+              steps.step("plan", () -> known(steps, volume));
+              return steps.carryOut(
+                  steps.order("s0", "full-backup", epoch, work), WorkResult.BackedUp.class);
+            });
+  }
+
+  private static ProtectionRecord known(Execution steps, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    return record(steps, volume)
+        .orElseThrow(() -> new RefusedException(RefusalCode.UNKNOWN_VOLUME, "no " + volume));
+  }
+
+  private static Optional<ProtectionRecord> record(Execution steps, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    Reply.CatalogRecords records =
+        steps.ask("c0", new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    for (Signed signed : records.protections()) {
+      ProtectionRecord record = Cbor.volume(signed);
+      if (record.volume().equals(volume)) return Optional.of(record);
+    }
+    return Optional.empty();
+  }
+
+  private static boolean knows(Execution steps, String server, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    return steps.ask(server, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
+        .anyMatch(facts -> facts.volume().equals(volume) && !facts.state().equals("CLEAR"));
+  }
+
+  private record AddPlan(ProtectionRecord record, List<String> servers, boolean begun) {}
+
+  StoredRun.Script addVolume(SourceVolume source) {
+    return steps -> steps.reserved(OperationKind.ADD_VOLUME, epoch -> added(steps, source, epoch));
+  }
+
+  private AddPlan added(Execution steps, SourceVolume source, long epoch)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    AddPlan plan = steps.step("plan", () -> planned(steps, source));
+    List<String> taken = new ArrayList<>();
+    try {
+      Signed signed =
+          steps
+              .step(
+                  "write the record",
+                  () ->
+                      steps.ask(
+                          "c0",
+                          new Command.WriteProtection(epoch, plan.record()),
+                          Reply.SignedRecord.class))
+              .record();
+      for (String server : plan.servers()) {
+        steps.carryOut(
+            steps.order(server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
+            WorkResult.VolumeAdded.class);
+        taken.add(server);
+      }
+    } catch (RefusedException e) {
+      if (!plan.begun() && e.refusal().code() != RefusalCode.SUPERSEDED)
+        undo(steps, source.name(), taken, epoch);
+      throw e;
+    } catch (StoredRun.CancelledException e) {
+      if (!plan.begun()) undo(steps, source.name(), taken, epoch);
+      throw e;
+    }
+    return plan;
+  }
+
+  private static AddPlan planned(Execution steps, SourceVolume source)
+      throws IOException, RefusedException, InterruptedException {
+    Optional<ProtectionRecord> existing = record(steps, source.name());
+    List<String> servers = new ArrayList<>();
+    for (String server : List.of("s0", "a0")) {
+      if (existing.isEmpty() || !knows(steps, server, source.name())) servers.add(server);
+    }
+    if (servers.isEmpty())
+      throw new RefusedException(RefusalCode.ALREADY_EXISTS, "there is " + source.name());
+    ProtectionRecord record =
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(source.name())
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(source.sizeBytes())
+            .device(source.path())
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
+    return new AddPlan(existing.orElse(record), servers, existing.isPresent());
+  }
+
+  private static void undo(Execution steps, String volume, List<String> taken, long epoch)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    Work work = new Work.ClearVolume(Optional.empty());
+    for (String server : taken.reversed())
+      steps.detachedOrder(
+          steps.order(server, "undo-add-volume/" + server, epoch, work),
+          WorkResult.VolumeCleared.class);
+    steps.detached(
+        "undo the record",
+        () -> steps.ask("c0", new Command.RemoveProtection(epoch, volume), Reply.Done.class));
+  }
+
+  StoredRun.Script clearVolume(String volume) {
+    return steps ->
+        steps.reserved(
+            OperationKind.CLEAR_VOLUME,
+            epoch -> {
+              Work work = new Work.ClearVolume(Optional.of(grant(steps, "clear-volume", "")));
+              List<String> servers = steps.step("plan", () -> knowing(steps, volume));
+              for (String server : servers)
+                steps.carryOut(
+                    steps.order(server, "clear-volume/" + server, epoch, work),
+                    WorkResult.VolumeCleared.class);
+              return steps.step(
+                  "remove the record",
+                  () ->
+                      steps.ask(
+                          "c0", new Command.RemoveProtection(epoch, volume), Reply.Done.class));
+            });
+  }
+
+  private static List<String> knowing(Execution steps, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    List<String> servers = new ArrayList<>();
+    for (String server : List.of("a0", "s0")) {
+      if (knows(steps, server, volume)) servers.add(server);
+    }
+    return servers;
+  }
+
+  StoredRun.Script deletePoint(String volume, long gid) {
+    return steps ->
+        steps.reserved(
+            OperationKind.DELETE_POINT,
+            epoch -> {
+              Signed grant = grant(steps, "delete-point", Long.toString(gid));
+              Work work = new Work.DeletePoint(gid, Optional.of(grant));
+              return steps.carryOut(
+                  steps.order("a0", "delete-point", epoch, work), WorkResult.PointDeleted.class);
+            });
+  }
+
+  /**
+   * @param onto the server on the target's node: the archive, or a storage that receives the image
+   */
+  StoredRun.Script restore(
+      String volume,
+      long gid,
+      SimulatedServer onto,
+      String path,
+      Work.Overwrite overwrite,
+      long bytesPerSecondMax) {
+    Optional<Work.Receiver> receiver =
+        onto.equals(group.archive())
+            ? Optional.empty()
+            : Optional.of(new Work.Receiver(onto.name(), onto.address()));
+    String node = onto.node().name();
+    return steps -> {
+      Optional<Signed> grant =
+          overwrite == Work.Overwrite.OVERWRITE
+              ? Optional.of(grant(steps, "restore", PathPermission.place(node, path)))
+              : Optional.empty();
+      Work work = new Work.Restore(gid, node, receiver, path, overwrite, bytesPerSecondMax, grant);
+      return steps.holding(
+          steps.orderHolding("a0", "restore", gid, work), WorkResult.Restored.class);
+    };
+  }
+
+  StoredRun.Script verify(String volume, long gid, long bytesPerSecondMax) {
+    Work work = new Work.Verify(gid, bytesPerSecondMax);
+    return steps ->
+        steps.holding(steps.orderHolding("a0", "verify", gid, work), WorkResult.Verified.class);
+  }
+}

@@ -1,0 +1,355 @@
+package io.backstay.sim.flow;
+
+import io.backstay.model.Grant;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Role;
+import io.backstay.model.Signed;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.GroupKeys;
+import io.backstay.sim.Execution;
+import io.backstay.sim.SimulatedGroup;
+import io.backstay.sim.SimulatedServer;
+import io.backstay.sim.StoredRun;
+import io.backstay.twin.Brief;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+
+/** The runs for logged volumes, with the same steps as the product's workflows. */
+final class FlowScripts {
+  private static final Duration GRANTED_FOR = Duration.ofDays(30);
+
+  private final SimulatedGroup group;
+  private long nonces;
+
+  FlowScripts(SimulatedGroup group) {
+    this.group = group;
+  }
+
+  /** An operator's grant for one destructive step. */
+  private Optional<Signed> grant(Execution steps, String command, String target) {
+    return Optional.of(
+        group
+            .keys()
+            .operator()
+            .sign(
+                new Grant(
+                    GroupKeys.GROUP,
+                    steps.thisRun().runId(),
+                    command,
+                    steps.thisRun().volume(),
+                    Optional.empty(),
+                    target,
+                    Optional.empty(),
+                    group.worldTime().now().plus(GRANTED_FOR),
+                    "nonce-" + ++nonces)));
+  }
+
+  StoredRun.Script addVolume(ProtectionRecord record) {
+    return steps ->
+        steps.reserved(
+            OperationKind.ADD_VOLUME,
+            epoch -> {
+              Signed signed =
+                  steps
+                      .step(
+                          "write the record",
+                          () ->
+                              steps.ask(
+                                  "c0",
+                                  new Command.WriteProtection(epoch, record),
+                                  Reply.SignedRecord.class))
+                      .record();
+              List<String> servers = new ArrayList<>(record.copies());
+              servers.add(record.storage());
+              for (String server : servers)
+                steps.carryOut(
+                    steps.order(server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
+                    WorkResult.VolumeAdded.class);
+              return servers;
+            });
+  }
+
+  /**
+   * Changes the catalog's current record, which another run may have changed meanwhile.
+   *
+   * @param told servers that get the new record, in this order
+   */
+  StoredRun.Script setVolume(
+      String volume,
+      UnaryOperator<ProtectionRecord> change,
+      Function<ProtectionRecord, List<String>> told) {
+    return steps ->
+        steps.reserved(
+            OperationKind.SET_VOLUME,
+            epoch -> {
+              Signed signed =
+                  steps.step("write the next record", () -> written(steps, epoch, volume, change));
+              return tell(steps, epoch, signed, told.apply(read(signed)));
+            });
+  }
+
+  private static Signed tell(Execution steps, long epoch, Signed signed, List<String> servers)
+      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+    for (String server : servers)
+      steps.carryOut(
+          steps.order(server, "record/" + server, epoch, new Work.SetVolume(signed)),
+          WorkResult.VolumeSet.class);
+    return signed;
+  }
+
+  static ProtectionRecord read(Signed signed) {
+    try {
+      return Cbor.volume(signed);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /**
+   * Adds the volume to another server: a standby, or an archive for replications.
+   *
+   * @param change the change of the record
+   */
+  StoredRun.Script introduce(
+      String volume, String server, UnaryOperator<ProtectionRecord> change, List<String> told) {
+    return steps ->
+        steps.reserved(
+            OperationKind.SET_VOLUME,
+            epoch -> {
+              Signed signed =
+                  steps.step("write the next record", () -> written(steps, epoch, volume, change));
+              boolean there = steps.step("look", () -> knows(steps, server, volume));
+              if (!there)
+                steps.carryOut(
+                    steps.order(server, "add/" + server, epoch, new Work.AddVolume(signed)),
+                    WorkResult.VolumeAdded.class);
+              return tell(steps, epoch, signed, told);
+            });
+  }
+
+  private static boolean knows(Execution steps, String server, String volume)
+      throws RefusedException, IOException, InterruptedException {
+    return steps.ask(server, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
+        .anyMatch(one -> one.volume().equals(volume) && !one.state().equals("CLEAR"));
+  }
+
+  private static Signed written(
+      Execution steps, long epoch, String volume, UnaryOperator<ProtectionRecord> change)
+      throws RefusedException, IOException, InterruptedException {
+    Reply.CatalogRecords records =
+        steps.ask("c0", new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    for (Signed signed : records.protections()) {
+      ProtectionRecord now = read(signed);
+      if (now.volume().equals(volume))
+        return steps
+            .ask(
+                "c0",
+                new Command.WriteProtection(epoch, change.apply(now)),
+                Reply.SignedRecord.class)
+            .record();
+    }
+    throw new IllegalStateException("no record of " + volume);
+  }
+
+  StoredRun.Script fullBackup(String storage, String archive, long bytesPerSecondMax) {
+    Work work = new Work.FullBackup(archive, group.server(archive).address(), bytesPerSecondMax);
+    return steps ->
+        steps.reserved(
+            OperationKind.FULL_BACKUP,
+            epoch ->
+                steps.carryOut(
+                    steps.order(storage, "full-backup", epoch, work), WorkResult.BackedUp.class));
+  }
+
+  /** Refused if the archive has no point to compare with, or if there is no gap (rules H1, H3). */
+  StoredRun.Script hashBackup(String storage, String archive, long bytesPerSecondMax) {
+    Work work = new Work.HashBackup(archive, group.server(archive).address(), bytesPerSecondMax);
+    return steps ->
+        steps.reserved(
+            OperationKind.HASH_BACKUP,
+            epoch ->
+                steps.carryOut(
+                    steps.order(storage, "hash-backup", epoch, work), WorkResult.BackedUp.class));
+  }
+
+  StoredRun.Script snapshot(ProtectionRecord record, Optional<String> label) {
+    return steps ->
+        steps.carryOut(
+            steps.order(record.storage(), "snapshot", 0, new Work.Snapshot(label)),
+            WorkResult.SnapshotMade.class);
+  }
+
+  StoredRun.Script restore(
+      ProtectionRecord record, String archive, long gid, SimulatedServer onto, String path) {
+    Optional<Work.Receiver> receiver =
+        onto.self().role() == Role.ARCHIVE
+            ? Optional.empty()
+            : Optional.of(new Work.Receiver(onto.name(), onto.address()));
+    Work work =
+        new Work.Restore(
+            gid,
+            onto.node().name(),
+            receiver,
+            path,
+            Work.Overwrite.ONLY_EMPTY,
+            0,
+            Optional.empty());
+    return steps ->
+        steps.holding(steps.orderHolding(archive, "restore", gid, work), WorkResult.Restored.class);
+  }
+
+  StoredRun.Script verify(String archive, long gid) {
+    return steps ->
+        steps.holding(
+            steps.orderHolding(archive, "verify", gid, new Work.Verify(gid, 0)),
+            WorkResult.Verified.class);
+  }
+
+  StoredRun.Script apply(String volume, String archive, long gid) {
+    return steps -> {
+      Work work = new Work.Apply(gid, grant(steps, "apply", Long.toString(gid)));
+      return steps.reserved(
+          OperationKind.APPLY,
+          epoch ->
+              steps.carryOut(steps.order(archive, "apply", epoch, work), WorkResult.Applied.class));
+    };
+  }
+
+  StoredRun.Script merge(String volume, String archive, long from, long to) {
+    return steps -> {
+      Work work = new Work.Merge(from, to, grant(steps, "merge", "%d-%d".formatted(from, to)));
+      return steps.reserved(
+          OperationKind.MERGE,
+          epoch ->
+              steps.carryOut(steps.order(archive, "merge", epoch, work), WorkResult.Merged.class));
+    };
+  }
+
+  StoredRun.Script deletePoint(String volume, String archive, long gid) {
+    return steps -> {
+      Work work = new Work.DeletePoint(gid, grant(steps, "delete-point", Long.toString(gid)));
+      return steps.reserved(
+          OperationKind.DELETE_POINT,
+          epoch ->
+              steps.carryOut(
+                  steps.order(archive, "delete-point", epoch, work),
+                  WorkResult.PointDeleted.class));
+    };
+  }
+
+  /** Like the next two scripts, this needs no reservation (rule R1). */
+  StoredRun.Script replicate(String from, String to, long bytesPerSecondMax) {
+    Work work = Brief.replicate(to, bytesPerSecondMax);
+    return steps ->
+        steps.carryOut(steps.order(from, "replicate", 0, work), WorkResult.Replicated.class);
+  }
+
+  StoredRun.Script setRetention(String volume, String archive, RetentionPolicy policy) {
+    var set = new Work.SetRetention(Optional.of(policy), Optional.empty());
+    return steps ->
+        steps.carryOut(
+            steps.order(
+                archive, "set-retention", 0, set.with(grant(steps, "retain", set.target()))),
+            WorkResult.RetentionSet.class);
+  }
+
+  StoredRun.Script retain(String archive) {
+    return steps ->
+        steps.carryOut(
+            steps.order(archive, "retain", 0, new Work.Retain()), WorkResult.Retained.class);
+  }
+
+  /** The points that the archive would remove. */
+  StoredRun.Script planRetention(String volume, String archive) {
+    Command plan = Command.PlanRetention.of(volume);
+    return steps -> steps.step("plan", () -> steps.ask(archive, plan, Reply.Fates.class).summary());
+  }
+
+  /** All points of the volume at an archive, including dirty ones. */
+  StoredRun.Script points(String volume, String archive) {
+    return steps -> steps.step("list", () -> allPoints(steps, volume, archive));
+  }
+
+  private static List<Point> allPoints(Execution steps, String volume, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    List<Point> points = new ArrayList<>();
+    Optional<Command.ListPoints> ask = Optional.of(new Command.ListPoints(volume));
+    while (ask.isPresent()) {
+      Reply.Points page = steps.ask(archive, ask.get(), Reply.Points.class);
+      points.addAll(page.points());
+      ask = ask.get().next(page);
+    }
+    return points;
+  }
+
+  StoredRun.Script keep(String volume, String archive, long gid, boolean kept) {
+    return steps ->
+        steps.step(
+            "keep",
+            () ->
+                steps.askAsOperator(
+                    archive, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class));
+  }
+
+  /** Serves a point immediately (rule X8). */
+  StoredRun.Script openExport(
+      String volume, String archive, long gid, String name, boolean writable) {
+    Command open = new Command.OpenExport(volume, gid, name, writable);
+    return steps ->
+        steps.step("open", () -> steps.askAsOperator(archive, open, Reply.Exports.class));
+  }
+
+  StoredRun.Script closeExport(String volume, String archive, String name) {
+    Command close = new Command.CloseExport(volume, name);
+    return steps ->
+        steps.step("close", () -> steps.askAsOperator(archive, close, Reply.Done.class));
+  }
+
+  /** The reason why the archive's copy of a volume is not advancing, if there is one. */
+  StoredRun.Script missing(String volume, String archive) {
+    return steps -> steps.step("missing", () -> missing(steps, volume, archive));
+  }
+
+  private static Optional<String> missing(Execution steps, String volume, String archive)
+      throws IOException, RefusedException, InterruptedException {
+    return steps.ask(archive, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
+        .filter(facts -> facts.volume().equals(volume))
+        .flatMap(facts -> facts.chain().stream())
+        .flatMap(chain -> chain.missing().stream())
+        .findFirst();
+  }
+
+  /** Ignores unreachable servers. */
+  private static String kicked(Execution steps, String server, ProtectionRecord record)
+      throws InterruptedException {
+    try {
+      return steps.call(server, new Command.Kick(record.volume())).toString();
+    } catch (IOException e) {
+      return e.toString();
+    }
+  }
+
+  StoredRun.Script kick(ProtectionRecord record) {
+    List<String> servers = new ArrayList<>(record.shipping().orElseThrow().proxies());
+    servers.add(record.storage());
+    return steps -> {
+      for (String server : servers)
+        steps.step("kick " + server, () -> kicked(steps, server, record));
+      return servers;
+    };
+  }
+}

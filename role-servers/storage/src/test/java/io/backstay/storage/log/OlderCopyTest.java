@@ -1,0 +1,68 @@
+package io.backstay.storage.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.nbd.WaitingClient;
+import io.backstay.twin.MemoryDisk;
+import java.io.IOException;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * The disk is replaced by an older copy, for example from a snapshot, without a reboot of the host.
+ * The tail in memory is therefore newer than the log and the data (rule P3).
+ */
+class OlderCopyTest extends CutsGround {
+  private static final long RING_BYTES = 16 << 20;
+
+  private VolumeParts rollBack(MemoryDisk older) {
+    VolumeParts now = parts();
+    return new VolumeParts(
+        now.volume(),
+        1,
+        older.directory("/server/vol0"),
+        older.devices(),
+        now.memories(),
+        now.time(),
+        now.dataPath(),
+        now.logPath(),
+        now.settings());
+  }
+
+  /** Even if the last checkpoint was made before the copy. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aNewerTailIsNotWrittenIntoAnOlderCopy(boolean checkpoints) throws Exception {
+    checkpointInterval = checkpoints ? Duration.ofMillis(20) : Duration.ofHours(1);
+    make(RING_BYTES);
+    for (int i = 0; i < 20; i++) write(4096);
+    assertThat(client.flush()).isZero();
+    MemoryDisk older = disk.copy();
+    byte[] then = model.clone();
+    for (int i = 0; i < 40; i++) write(256 << 10);
+    assertThat(client.flush()).isZero();
+    disk.processDeath();
+
+    VolumeParts parts = rollBack(older);
+    assertThatThrownBy(() -> LoggedVolume.open(parts, false)).isInstanceOf(LogOlderException.class);
+    assertServes(LoggedVolume.open(parts, true), then);
+  }
+
+  private void assertServes(LoggedVolume opened, byte[] content) throws IOException {
+    client = new WaitingClient(opened);
+    System.arraycopy(content, 0, model, 0, content.length);
+    assertContent();
+  }
+
+  @Test
+  void aCrashedProcessResumesWithItsTail() throws Exception {
+    make(RING_BYTES);
+    for (int i = 0; i < 40; i++) write(256 << 10);
+    disk.processDeath();
+    open();
+    assertContent();
+  }
+}

@@ -1,0 +1,2 @@
+/** Administrator commands that run just before and after a backup's cut. */
+package io.backstay.hook;

@@ -1,0 +1,64 @@
+package io.backstay.lvm;
+
+import io.backstay.device.Tools;
+import java.io.IOException;
+import java.util.Optional;
+
+/** A logical volume or thin pool, as LVM's programs report it. */
+record LogicalVolume(String group, String name, Tools tools) {
+  /**
+   * The pool usage at which a backup gives up its thin snapshot. At 100%, writes to all volumes in
+   * the pool would block.
+   */
+  static final int POOL_PERCENT_MAX = 90;
+
+  static LogicalVolume at(String path, Tools tools) throws IOException, InterruptedException {
+    String names =
+        tools.run(
+            "dmsetup",
+            "info",
+            "--columns",
+            "--noheadings",
+            "--separator=/",
+            "--options=vg_name,lv_name",
+            path);
+    int slash = names.indexOf('/');
+    return new LogicalVolume(names.substring(0, slash), names.substring(slash + 1), tools);
+  }
+
+  String fullName() {
+    return group + "/" + name;
+  }
+
+  String path() {
+    return "/dev/" + fullName();
+  }
+
+  LogicalVolume sibling(String other) {
+    return new LogicalVolume(group, other, tools);
+  }
+
+  /** Empty unless this is a thin volume. */
+  Optional<LogicalVolume> thinPool() throws IOException, InterruptedException {
+    return matches("segtype=thin") ? Optional.of(sibling(report("pool_lv"))) : Optional.empty();
+  }
+
+  boolean isNearlyFull() throws IOException, InterruptedException {
+    return matches("data_percent>=%1$d||metadata_percent>=%1$d".formatted(POOL_PERCENT_MAX));
+  }
+
+  /** Whether this is a non-thin snapshot that LVM has invalidated because it ran out of space. */
+  boolean isInvalid() throws IOException, InterruptedException {
+    return matches("lv_snapshot_invalid=1");
+  }
+
+  private boolean matches(String selection) throws IOException, InterruptedException {
+    return !tools
+        .run("lvm", "lvs", "--noheadings", "--options=lv_name", "--select=" + selection, fullName())
+        .isEmpty();
+  }
+
+  private String report(String field) throws IOException, InterruptedException {
+    return tools.run("lvm", "lvs", "--noheadings", "--options=" + field, fullName());
+  }
+}

@@ -1,0 +1,496 @@
+package io.backstay.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import io.backstay.device.Tools;
+import io.backstay.model.VmDisk;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.UnusablePathException;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Calls libvirt through {@code virsh}, because its Java library does not support backups. It
+ * therefore connects to the libvirt instance that this user's {@code virsh} would use.
+ */
+public final class Libvirt {
+  public static final String PROGRAM = "virsh";
+
+  /** The Debian package that provides virsh. */
+  public static final String PACKAGE = "libvirt-clients";
+
+  private static final String NEXT = "=====";
+
+  /** A call to a VM whose QEMU hangs would otherwise never return. */
+  static final Duration PATIENCE = Duration.ofMinutes(2);
+
+  private static final Pattern QEMU_USER =
+      Pattern.compile("<model>dac</model>[^+]*\\+(\\d+):\\+(\\d+)");
+  private static final Pattern POSITION = Pattern.compile("\\bcur=(\\d+)");
+  private static final Pattern HAS_READ = Pattern.compile("\\.rd\\.reqs=[1-9]");
+  private static final Pattern NUMBER = Pattern.compile("\\d+");
+  private static final Pattern VERSION = Pattern.compile("QEMU (\\d+)\\.");
+
+  /** VIR_DOMAIN_SHUTOFF_SHUTDOWN, with its leading spaces. */
+  private static final String SHUT_DOWN = "  state.reason=1";
+
+  /** VIR_DOMAIN_PAUSED. */
+  private static final String PAUSED = "  state.state=3";
+
+  private static final QemuCommand KEY_FILE =
+      new QemuCommand("qom-get", Map.of("path", "/objects/masterKey0", "property", "file"));
+
+  private final Tools tools;
+  private volatile Optional<Home> home = Optional.empty();
+
+  public Libvirt(Tools tools) {
+    this.tools = tools;
+  }
+
+  Tools tools() {
+    return tools;
+  }
+
+  /** The current definitions of all VMs. Needs two calls, however many VMs there are. */
+  List<Definition> all() throws IOException {
+    return each(uuids().stream().map("dumpxml %s"::formatted).toList(), PATIENCE).stream()
+        .filter(xml -> !xml.isEmpty()) // undefined in the meantime
+        .map(Definition::new)
+        .toList();
+  }
+
+  /** Runs the commands in one call. The output of a command that fails is empty. */
+  private List<String> each(List<String> commands, Duration patience) throws IOException {
+    if (commands.isEmpty()) return List.of();
+    // The last command fails if libvirt has gone away, so that this is not taken for a missing VM.
+    String line =
+        String.join(";echo %s;".formatted(NEXT), commands) + ";echo %s;hostname".formatted(NEXT);
+    List<String> said =
+        Stream.of(virsh(patience, line).split("(?m)^" + NEXT + "$", -1))
+            .map(String::strip)
+            .toList();
+    if (said.size() != commands.size() + 1) throw new IOException("virsh omitted some answers");
+    return said.subList(0, commands.size());
+  }
+
+  /** The sizes in bytes of those disks that libvirt can open. */
+  Map<VmDisk, Long> sizes(List<VmDisk> disks, Duration patience) throws IOException {
+    List<String> said =
+        each(
+            disks.stream()
+                .map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target()))
+                .toList(),
+            patience);
+    Map<VmDisk, Long> sizes = new HashMap<>();
+    for (int i = 0; i < disks.size(); i++) {
+      Matcher capacity = NUMBER.matcher(said.get(i));
+      if (capacity.find()) sizes.put(disks.get(i), Long.parseLong(capacity.group()));
+    }
+    return sizes;
+  }
+
+  /** The names of all VMs by UUID. Needs only one call, however many VMs there are. */
+  public Map<String, String> names() throws IOException {
+    Map<String, String> names = new TreeMap<>();
+    for (String line : virsh("list", "--all", "--uuid", "--name").lines().toList()) {
+      String[] words = line.strip().split("\\s+", 2);
+      if (words.length == 2 && !words[1].startsWith(Rehearsing.NAME)) names.put(words[0], words[1]);
+    }
+    return names;
+  }
+
+  /** The definition of the VM as it runs now; empty if the host has no such VM. */
+  Optional<Definition> current(String uuid) throws IOException {
+    return ifThere(uuid, () -> new Definition(virsh("dumpxml", uuid)));
+  }
+
+  /** Like {@link #definition}, but empty if the host has no such VM. */
+  Optional<Definition> stored(String uuid) throws IOException {
+    return ifThere(uuid, () -> definition(uuid));
+  }
+
+  /** Empty if the host has no such VM. */
+  Optional<VirtualMachine> machine(String uuid) throws IOException {
+    return ifThere(uuid, () -> VirtualMachine.parse(virsh("dumpxml", uuid)));
+  }
+
+  /**
+   * Everything a backup needs to know about a VM, fetched in one call.
+   *
+   * @param definition the definition for the VM's next start, but with its current disks
+   * @param autostart whether the VM starts when its host boots
+   */
+  record Described(
+      VirtualMachine machine, Definition current, Definition definition, boolean autostart) {}
+
+  /** Empty if the host has no such VM. */
+  Optional<Described> describe(String uuid) throws IOException {
+    String line =
+        "dumpxml %1$s;echo %2$s;list --all --autostart --uuid;echo %2$s;dumpxml %1$s --inactive --security-info"
+            .formatted(uuid, NEXT);
+    return ifThere(
+        uuid,
+        () -> {
+          String[] said = virsh(line).split("(?m)^" + NEXT + "$");
+          if (said.length != 3)
+            throw new IOException("virsh returned no definition for VM " + uuid);
+          Definition next = new Definition(said[2].strip());
+          Definition current = new Definition(said[0]);
+          return new Described(
+              VirtualMachine.parse(said[0]),
+              current,
+              next.withTargetsOf(current),
+              said[1].contains(uuid));
+        });
+  }
+
+  private interface Question<T> {
+    T ask() throws IOException;
+  }
+
+  /** Each {@code virsh} call is slow, so check whether the VM exists only after a failure. */
+  private <T> Optional<T> ifThere(String uuid, Question<T> question) throws IOException {
+    try {
+      return Optional.of(question.ask());
+    } catch (IOException e) {
+      if (uuids().contains(uuid)) throw e;
+      return Optional.empty();
+    }
+  }
+
+  private List<String> uuids() throws IOException {
+    return virsh("list", "--all", "--uuid").lines().filter(uuid -> !uuid.isBlank()).toList();
+  }
+
+  /**
+   * The size of a disk in bytes, as the guest sees it. Each disk is queried separately, because
+   * {@code domblkinfo --all} fails if any file is missing, even an old installation CD.
+   *
+   * @return empty if the host has no such VM, or the VM has no such disk
+   * @throws UnusablePathException if libvirt responds but cannot open the disk
+   */
+  Optional<Long> size(VmDisk disk) throws IOException {
+    String said;
+    try {
+      said = virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      Optional<VirtualMachine> machine = machine(disk.uuid());
+      if (machine.flatMap(virtualMachine -> virtualMachine.disk(disk.target())).isEmpty())
+        return Optional.empty();
+      said = sizeAgain(machine.get(), disk);
+    }
+    Matcher capacity = NUMBER.matcher(said);
+    if (!capacity.find()) throw new IOException("virsh did not report the size of " + disk.path());
+    return Optional.of(Long.parseLong(capacity.group()));
+  }
+
+  /** Retries once, because the first attempt may have failed while libvirt was restarting. */
+  private String sizeAgain(VirtualMachine machine, VmDisk disk) throws IOException {
+    try {
+      return virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      if (machine(disk.uuid()).isEmpty()) throw e;
+      // libvirt does not look up a pool's volume while the VM is off.
+      VirtualMachine.Disk defined = machine.disk(disk.target()).orElseThrow();
+      if (defined.poolVolume().isPresent() && !machine.isRunning())
+        return Long.toString(sizeOfImage(machine, defined));
+      throw new UnusablePathException(
+          "libvirt cannot open disk %s of VM %s: %s"
+              .formatted(disk.target(), machine.name(), e.getMessage()),
+          e);
+    }
+  }
+
+  private long sizeOfImage(VirtualMachine machine, VirtualMachine.Disk disk) throws IOException {
+    try (BackingChain image = BackingChain.open(this, machine, disk)) {
+      return image.sizeBytes();
+    } catch (CannotFreezeException e) {
+      throw new UnusablePathException(e.getMessage(), e);
+    }
+  }
+
+  /** The file or block device of a disk; empty for a network disk. */
+  Optional<String> path(VirtualMachine.Disk disk) throws IOException {
+    if (disk.poolVolume().isEmpty()) return disk.source();
+    VirtualMachine.PoolVolume volume = disk.poolVolume().get();
+    String path = virsh("vol-path", "--pool=" + volume.pool(), "--vol=" + volume.name());
+    if (path.startsWith("/")) return Optional.of(path);
+    throw new IOException("the pool %s is not on this host".formatted(volume.pool()));
+  }
+
+  /** Like {@link #path}, but also empty if the disk's pool is not active. */
+  Optional<String> pathIfKnown(VirtualMachine.Disk disk) {
+    try {
+      return path(disk);
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * The passphrase of an encrypted disk, in Base64.
+   *
+   * @throws CannotFreezeException if the secret is private or has no value
+   */
+  String passphrase(VirtualMachine machine, String secret) throws IOException {
+    try {
+      return virsh("secret-get-value", secret);
+    } catch (IOException e) {
+      if (machine(machine.uuid()).isEmpty()) throw e;
+      throw new CannotFreezeException(
+          "libvirt will not reveal the secret for an encrypted disk of VM %s: %s"
+              .formatted(machine.name(), e.getMessage()),
+          "start the VM so that its QEMU can read the disk, or define the secret with"
+              + " private='no'");
+    }
+  }
+
+  int qemuVersion() throws IOException {
+    Matcher version = VERSION.matcher(virsh("version"));
+    if (!version.find()) throw new IOException("libvirt did not report its QEMU version");
+    return Integer.parseInt(version.group(1));
+  }
+
+  /**
+   * A running VM's private directory. It holds libvirt's key, and QEMU may create sockets in it.
+   */
+  Path directory(String uuid) throws IOException {
+    String key = qemu(uuid, KEY_FILE).getFirst().asText();
+    return Path.of(key).getParent();
+  }
+
+  record QemuCommand(String execute, Map<String, ?> arguments) {}
+
+  /**
+   * Sends all the commands to QEMU, even if one fails. Batching saves slow {@code virsh} calls.
+   *
+   * @return the response to each command
+   * @throws IOException with the first error
+   */
+  List<JsonNode> qemu(String uuid, QemuCommand... commands) throws IOException {
+    if (commands.length == 0) return List.of(); // virsh would wait for input
+    return answers(virsh(line(uuid, commands)), commands);
+  }
+
+  /**
+   * @param answers QEMU's responses to the commands, which were sent right after describing the VM
+   */
+  record Seen(VirtualMachine machine, List<JsonNode> answers) {}
+
+  /** Like {@link #qemu}, but also describes the VM in the same call. */
+  Seen see(String uuid, QemuCommand... commands) throws IOException {
+    String[] said =
+        virsh("dumpxml %s;echo %s;%s".formatted(uuid, NEXT, line(uuid, commands)))
+            .split("\\R" + NEXT + "\\R", 2);
+    if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
+    return new Seen(VirtualMachine.parse(said[0]), answers(said[1], commands));
+  }
+
+  private static String line(String uuid, QemuCommand... commands) throws IOException {
+    StringBuilder line = new StringBuilder();
+    for (QemuCommand command : commands)
+      line.append(
+          "qemu-monitor-command %s '%s';".formatted(uuid, Cbor.json().writeValueAsString(command)));
+    return line.toString();
+  }
+
+  private static List<JsonNode> answers(String said, QemuCommand... commands) throws IOException {
+    List<JsonNode> answers = new ArrayList<>();
+    try (MappingIterator<JsonNode> all = Cbor.json().readerFor(JsonNode.class).readValues(said)) {
+      while (all.hasNext()) answers.add(all.next());
+    }
+    for (int i = 0; i < commands.length; i++)
+      if (i >= answers.size() || !answers.get(i).has("return"))
+        throw new IOException(
+            "QEMU refuses %s: %s"
+                .formatted(
+                    commands[i].execute(),
+                    i < answers.size() ? answers.get(i).at("/error/desc").asText() : "no answer"));
+    return answers.stream().map(answer -> answer.path("return")).toList();
+  }
+
+  /** The definition for the VM's next start, including its display passwords. */
+  Definition definition(String uuid) throws IOException {
+    return new Definition(virsh("dumpxml", uuid, "--inactive", "--security-info"));
+  }
+
+  /** Whether the guest shut itself down rather than being killed. */
+  boolean wasShutDown(String uuid) throws IOException {
+    return virsh("domstats", "--state", uuid).lines().anyMatch(SHUT_DOWN::equals);
+  }
+
+  /** Whether the VM has saved memory, from which it resumes when started. */
+  boolean hasSavedMemory(String uuid) throws IOException {
+    return virsh("list", "--inactive", "--with-managed-save", "--uuid")
+        .lines()
+        .anyMatch(uuid::equals);
+  }
+
+  /** Creates a stopped virtual machine, or updates the one with the same UUID. */
+  void define(Definition definition) throws IOException {
+    withFile("define", definition);
+  }
+
+  /** Starts a VM that libvirt forgets when it stops. */
+  void create(Definition definition) throws IOException {
+    withFile("create", definition);
+  }
+
+  private void withFile(String command, Definition definition) throws IOException {
+    Path file = Files.createTempFile("backstay-", ".xml");
+    try {
+      Files.writeString(file, definition.xml());
+      virsh(command, file.toString());
+    } finally {
+      Files.delete(file);
+    }
+  }
+
+  void start(String uuid) throws IOException {
+    virsh("start", uuid);
+  }
+
+  void enableAutostart(String uuid) throws IOException {
+    virsh("autostart", uuid);
+  }
+
+  /** Makes QEMU write what it has cached for a disk of a running VM. */
+  void flush(String uuid, VirtualMachine.Disk disk) throws IOException {
+    String command = "qemu-io libvirt-%s-format flush".formatted(disk.index().orElseThrow());
+    qemu(uuid, new QemuCommand("human-monitor-command", Map.of("command-line", command)));
+  }
+
+  /** Starts the VM's QEMU, but not its guest. */
+  void startPaused(String uuid) throws IOException {
+    virsh("start", uuid, "--paused");
+  }
+
+  /** Whether the VM is paused, and its guest has not read anything since QEMU started. */
+  boolean isPausedSinceStart(String uuid) throws IOException {
+    String said = virsh("domstats", "--state", "--block", uuid);
+    return said.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(said).find();
+  }
+
+  /** Switches the VM off, like a power failure. */
+  void destroy(String uuid) throws IOException {
+    virsh("destroy", uuid);
+  }
+
+  /** Undefines a VM that was never used. Its disks are kept. */
+  void undefine(String uuid) throws IOException {
+    virsh("undefine", uuid, "--nvram");
+  }
+
+  /** Begins to copy a disk's data from its backing file into its own file while the VM runs. */
+  void pull(VmDisk disk) throws IOException {
+    virsh("blockpull", disk.uuid(), disk.target());
+  }
+
+  /** The position of the disk's block job in bytes; empty if there is no job. */
+  Optional<Long> pulled(VmDisk disk) throws IOException {
+    Matcher position = POSITION.matcher(virsh("blockjob", disk.uuid(), disk.target(), "--raw"));
+    return position.find() ? Optional.of(Long.parseLong(position.group(1))) : Optional.empty();
+  }
+
+  boolean agentAnswers(String uuid) throws InterruptedIOException {
+    return succeeds("qemu-agent-command", uuid, "--timeout", "2", "{\"execute\":\"guest-ping\"}");
+  }
+
+  void screenshot(String uuid, Path file) throws IOException {
+    virsh("screenshot", uuid, file.toString());
+  }
+
+  boolean answers() throws InterruptedIOException {
+    return succeeds("hostname");
+  }
+
+  /** The names of the virtual networks that are active. */
+  List<String> networks() throws IOException {
+    return virsh("net-list", "--name").lines().map(String::strip).toList();
+  }
+
+  /** Whether this host's QEMU has the machine type. libvirt runs the emulator to find out. */
+  boolean supports(String type, String emulator, String machine) throws InterruptedIOException {
+    return succeeds(
+        "domcapabilities",
+        "--virttype=" + type,
+        "--emulatorbin=" + emulator,
+        "--machine=" + machine);
+  }
+
+  record User(int uid, int gid) {}
+
+  /** The account of the QEMU processes; empty if they run as the user who owns the VMs. */
+  Optional<User> qemuUser() throws IOException {
+    Matcher user = QEMU_USER.matcher(virsh("capabilities"));
+    return user.find()
+        ? Optional.of(new User(Integer.parseInt(user.group(1)), Integer.parseInt(user.group(2))))
+        : Optional.empty();
+  }
+
+  /**
+   * The directories in which libvirt keeps the state of VMs. It has no command that names them.
+   *
+   * @param nvram holds NAME_VARS.fd, unless a definition names another file
+   * @param tpm holds a directory for each UUID
+   */
+  record Home(Path nvram, Path tpm) {}
+
+  Home home() throws IOException {
+    if (home.isPresent()) return home.get();
+    Path system = Path.of("/var/lib/libvirt");
+    Path session =
+        Optional.ofNullable(System.getenv("XDG_CONFIG_HOME"))
+            .map(Path::of)
+            .orElse(Path.of(System.getProperty("user.home"), ".config"))
+            .resolve("libvirt/qemu");
+    home =
+        Optional.of(
+            virsh("uri").contains("/system")
+                ? new Home(system.resolve("qemu/nvram"), system.resolve("swtpm"))
+                : new Home(session.resolve("nvram"), session.resolve("swtpm")));
+    return home.get();
+  }
+
+  private boolean succeeds(String... arguments) throws InterruptedIOException {
+    try {
+      virsh(arguments);
+      return true;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private String virsh(String... arguments) throws IOException {
+    return virsh(PATIENCE, arguments);
+  }
+
+  private String virsh(Duration patience, String... arguments) throws IOException {
+    Stream<String> limit = Stream.of("--verbose", patience.toSeconds() + "s", tools.path(PROGRAM));
+    return run("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
+  }
+
+  String run(String program, String... arguments) throws IOException {
+    try {
+      return tools.run(program, arguments);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while %s ran".formatted(program));
+    }
+  }
+}

@@ -1,0 +1,74 @@
+package io.backstay.vm;
+
+import io.backstay.nbd.NbdEndpoint;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The NBD server of a running VM (rule V5). If a backup job is aborted while a client is in the
+ * middle of its handshake, QEMU hangs for good, and so does the guest. A flag file therefore exists
+ * during each handshake. The guard removes the socket, so that no new handshake can begin, and
+ * aborts the job only once the flag is gone.
+ */
+final class QemuNbdEndpoint implements NbdEndpoint {
+  /** The guard waits twice as long, and then knows that this process is frozen. */
+  private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final Logger LOG = LoggerFactory.getLogger(QemuNbdEndpoint.class);
+
+  private final Path socket;
+  private final Path flag;
+  private final Time time;
+  private final Guard lock = new Guard();
+
+  QemuNbdEndpoint(Path socket, Path flag, Time time) {
+    this.socket = socket;
+    this.flag = flag;
+    this.time = time;
+  }
+
+  @Override
+  public <T> T connect(Handshake<T> handshake) throws IOException {
+    try (var _ = lock.hold()) {
+      SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
+      Gate done = time.gate();
+      time.fork("limit a handshake with QEMU", () -> closeUnless(done, channel));
+      try {
+        Files.createFile(flag);
+        channel.connect(UnixDomainSocketAddress.of(socket));
+        return handshake.run(channel);
+      } catch (IOException | RuntimeException e) {
+        channel.close();
+        throw e;
+      } finally {
+        done.open();
+        Files.deleteIfExists(flag);
+      }
+    }
+  }
+
+  private void closeUnless(Gate done, SocketChannel channel) {
+    try {
+      if (!done.await(HANDSHAKE_TIMEOUT)) channel.close();
+    } catch (IOException e) {
+      LOG.warn("could not close the connection to {}: {}", socket, e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  @Override
+  public String toString() {
+    return socket.toString();
+  }
+}

@@ -1,0 +1,88 @@
+package io.backstay.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.cli.LiveGroup;
+import io.backstay.device.Tools;
+import io.backstay.host.supervisor.ProcessTable;
+import io.backstay.twin.Await;
+import io.backstay.twin.Prerequisites;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rule V5: a storage server that freezes during a backup does not stop the guest. */
+@Tag("vm")
+class FrozenStorageIT {
+  /** Columns in the output of ss. */
+  private static final int RECEIVE_QUEUE = 2;
+
+  private static final int SEND_QUEUE = 3;
+
+  private final Tools tools = new Tools(System.getenv("PATH"));
+  @TempDir private Path directory;
+
+  @Test
+  void theGuestKeepsWritingIfTheJobIsAbortedDuringARead() throws Exception {
+    Prerequisites.requireTemporal();
+    Prerequisites.requirePrograms("ss");
+    try (TestMachine machine = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
+        MachineGroup group = MachineGroup.up(directory, machine)) {
+      group.other("vm", "add", "web");
+      group.other("backup", "full", "web-vdb", "--rate-limit", "512KiB/s", "--detach");
+      Await.until("a connection", () -> !queuedBytes(SEND_QUEUE).isEmpty());
+      Await.until(
+          "the first data",
+          () ->
+              group.backstay("status").json().path("operations").findValues("bytesDone").stream()
+                  .anyMatch(bytes -> bytes.asLong() > 0));
+      long qemu = pid(machine.machine().uuid(), "-blockdev");
+      long storage = group.pid("s0");
+
+      // Freezing QEMU first ensures that the server freezes between a request and its reply.
+      do {
+        LiveGroup.signal("CONT", storage);
+        LiveGroup.signal("STOP", qemu);
+        try {
+          Await.until(
+              "a request", () -> queuedBytes(RECEIVE_QUEUE).stream().anyMatch(bytes -> bytes > 0));
+          LiveGroup.signal("STOP", storage);
+        } finally {
+          LiveGroup.signal("CONT", qemu);
+        }
+        machine.awaitWrites(20);
+        // A small reply was for a block status request.
+      } while (queuedBytes(SEND_QUEUE).stream().noneMatch(bytes -> bytes > 100 << 10));
+      try {
+        tools.run("timeout", "60", directory + "/vm/bin/virsh", "domjobabort", "web");
+        machine.awaitWrites(200);
+      } finally {
+        LiveGroup.signal("CONT", storage);
+      }
+
+      assertThat(machine.errors()).isZero();
+    }
+  }
+
+  private static long pid(String... arguments) throws IOException {
+    return ProcessTable.ofThisMachine().withArguments(List.of(arguments)).getFirst().pid();
+  }
+
+  /** For each connection to QEMU's NBD server, the bytes in one of its queues. */
+  private List<Long> queuedBytes(int column) {
+    try {
+      return tools
+          .run("ss", "--unix", "--no-header")
+          .lines()
+          .filter(line -> line.contains(directory.toString()) && line.contains(".nbd"))
+          .map(line -> Long.valueOf(line.split(" +", -1)[column]))
+          .toList();
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+}
