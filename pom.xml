@@ -648,7 +648,7 @@
               <goal>exec</goal>
             </goals>
             <configuration>
-              <executable>${project.basedir}/deployment/install-test-tools.sh</executable>
+              <executable>${project.basedir}/scripts/install-test-tools.sh</executable>
               <commandlineArgs>--check ${backstay.test.tools}</commandlineArgs>
             </configuration>
           </execution>

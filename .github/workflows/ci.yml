@@ -41,7 +41,7 @@ jobs:
         env:
           TAGS: ${{ matrix.tests }}
         run: |
-          deployment/install-test-tools.sh system
+          scripts/install-test-tools.sh system
           ./backstay test -Psystem -Dgroups="($TAGS) & !soak" -Dbackstay.seed="$GITHUB_RUN_NUMBER"
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4

@@ -35,7 +35,7 @@ export function setClock(time) {
   clockOffset = time - Date.now();
 }
 
-/** An error of the API, with the fields of docs/schemas/error.json. */
+/** An error of the API, with the fields of docs/reference/schemas/error.json. */
 export class Failure extends Error {
   constructor(error, status = 0) {
     super(error.message);

@@ -79,7 +79,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
       return this;
     }
 
-    /** Returns the answer, which must match that schema of docs/schemas. */
+    /** Returns the answer, which must match that schema of docs/reference/schemas. */
     public JsonNode fitting(String schema) {
       succeeded();
       return shapedAs(schema);

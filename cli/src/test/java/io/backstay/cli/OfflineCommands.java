@@ -24,7 +24,7 @@ abstract class OfflineCommands {
   final ByteArrayOutputStream err = new ByteArrayOutputStream();
   byte[] stdin = new byte[0];
 
-  /** Returns the answer, which must match that schema of docs/schemas. */
+  /** Returns the answer, which must match that schema of docs/reference/schemas. */
   final JsonNode json(int exit, String schema, String... args) throws IOException {
     String[] asked = Arrays.copyOf(args, args.length + 2);
     asked[args.length] = "-o";

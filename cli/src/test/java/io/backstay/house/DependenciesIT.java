@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * {@code docs/reference/dependencies.md} lists what Backstay ships, with licences (rule U12). When
- * this fails, build Backstay and run {@code deployment/dependencies.py}.
+ * this fails, build Backstay and run {@code scripts/dependencies.py}.
  */
 class DependenciesIT {
   /** These artifacts are only on the test class path. */

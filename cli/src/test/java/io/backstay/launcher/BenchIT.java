@@ -10,7 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A benchmark reports a time only for a contender that did the work. */
 class BenchIT {
   private static final Path BENCH =
-      Path.of(System.getProperty("backstay.root", ".."), "deployment/bench.sh").toAbsolutePath();
+      Path.of(System.getProperty("backstay.root", ".."), "system-tests/bench/bench.sh").toAbsolutePath();
 
   private static final String RACE =
       """

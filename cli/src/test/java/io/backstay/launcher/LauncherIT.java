@@ -41,15 +41,15 @@ class LauncherIT {
     path = temp.resolve("path");
     for (String module :
         new String[] {
-          "wire-protocol", "native", "role-servers", "activities", "workflows", "cli"
+          "wire-protocol", "native", "role-servers/core", "activities", "workflows", "cli"
         }) {
       Files.createDirectories(tree.resolve(module).resolve("src/main"));
       Files.createFile(tree.resolve(module).resolve("pom.xml"));
     }
     Files.createFile(tree.resolve("pom.xml"));
     Files.createDirectories(tree.resolve(".mvn"));
-    Files.createDirectories(tree.resolve("deployment"));
-    for (String script : List.of("deployment/build.sh", "deployment/train.sh"))
+    Files.createDirectories(tree.resolve("scripts"));
+    for (String script : List.of("scripts/build.sh", "scripts/train.sh"))
       Files.copy(ROOT.resolve(script), tree.resolve(script));
     executable(temp.resolve(".m2/wrapper/dists/maven/1/bin/mvn"));
     Files.createDirectories(path);
@@ -105,7 +105,7 @@ class LauncherIT {
     Outcome outcome =
         new Script(temp.resolve("download"), path)
             .with("tools", temp.resolve("tools"))
-            .run(ROOT.resolve("deployment/toolchain.sh").toString());
+            .run(ROOT.resolve("scripts/toolchain.sh").toString());
 
     assertThat(outcome.code()).isEqualTo(1);
     assertThat(outcome.err()).contains("has the SHA-256", "is pinned");

@@ -92,7 +92,7 @@ class MachineHostDiesIT {
   void install(@TempDir Path scratch) throws Exception {
     Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
     Path script =
-        Path.of(System.getProperty("backstay.root", ".."), "deployment/guest").toRealPath();
+        Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest").toRealPath();
     hosts = RealHosts.with(scratch, PACKAGES, "h1", "h2", OPERATOR);
     // Restart libvirtd right after the boot. Later, it may be exiting because it is idle, and a
     // restart at that moment can fail.

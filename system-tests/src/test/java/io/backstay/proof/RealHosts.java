@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Debian hosts, each with systemd and its own address and disk, which deployment/hosts boots on
+ * Debian hosts, each with systemd and its own address and disk, which system-tests/rigs/hosts boots on
  * this host. They can see the local build.
  */
 final class RealHosts implements AutoCloseable {
@@ -32,7 +32,7 @@ final class RealHosts implements AutoCloseable {
   private RealHosts(Path root, Path scratch, boolean seeBuild, String packages) {
     this.packages = packages;
     this.seeBuild = seeBuild;
-    this.script = root.resolve("deployment/hosts");
+    this.script = root.resolve("system-tests/rigs/hosts");
     this.launcher = Path.of(System.getProperty("backstay.launcher", root + "/backstay"));
     this.scratch = scratch;
   }
@@ -105,7 +105,7 @@ final class RealHosts implements AutoCloseable {
     return succeeded(run(host, lines.toArray(String[]::new)));
   }
 
-  /** Runs deployment/hosts with these arguments; it must succeed. */
+  /** Runs system-tests/rigs/hosts with these arguments; it must succeed. */
   void succeed(String... arguments) throws IOException, InterruptedException {
     succeeded(call(arguments));
   }
@@ -145,7 +145,7 @@ final class RealHosts implements AutoCloseable {
 
   /** The path of a running host's file, as seen from this host. It changes with each boot. */
   Path at(String host, String path) throws IOException {
-    Path hosts = Path.of("/var", "tmp", name); // deployment/hosts
+    Path hosts = Path.of("/var", "tmp", name); // system-tests/rigs/hosts
     String pid = Files.readString(hosts.resolve(host).resolve("pid")).strip();
     return Path.of("/proc", pid, "root" + path);
   }

@@ -54,7 +54,7 @@ class GuestAgentIT {
     directory = given;
     Prerequisites.requirePrograms("apt-get", "cpio", "mkfs.ext4", "e2fsck");
     Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
-    Path script = Path.of(System.getProperty("backstay.root", ".."), "deployment/guest");
+    Path script = Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest");
     assertTrue(
         tools.succeeds(script.toRealPath().toString(), guest.toString()), "no Linux for a guest");
     host = TestMachine.start(Files.createDirectory(directory.resolve("vm")));

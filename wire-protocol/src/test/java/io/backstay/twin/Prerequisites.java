@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 
 /** Fails a test whose tools are missing, because a skipped test would let the build pass. */
 public final class Prerequisites {
-  private static final String MISSING = " is missing; see deployment/install-test-tools.sh --help";
+  private static final String MISSING = " is missing; see scripts/install-test-tools.sh --help";
 
   private Prerequisites() {}
 

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * Checks JSON against a schema of docs/schemas. Supports only the keywords that are used there
+ * Checks JSON against a schema of docs/reference/schemas. Supports only the keywords that are used there
  * (type, required, properties, additionalProperties, items, enum, anyOf, $ref). Unlike a standard
  * validator, it refuses fields that are not in the schema.
  */
@@ -23,7 +23,7 @@ public record Schema(JsonNode rules) {
   }
 
   public static Path directory() {
-    return root().resolve("docs/schemas");
+    return root().resolve("docs/reference/schemas");
   }
 
   public static Schema of(String name) {

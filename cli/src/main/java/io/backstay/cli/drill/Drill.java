@@ -28,7 +28,7 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   static final int WRITES = 200;
 
   /**
-   * The result (docs/schemas/drill.json).
+   * The result (docs/reference/schemas/drill.json).
    *
    * @param diagnosisSeconds time from the failure until {@code doctor} reported it; for a lost
    *     leader, until another node led

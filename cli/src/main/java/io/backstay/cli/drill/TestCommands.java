@@ -59,7 +59,7 @@ public final class TestCommands {
         .addSubcommand(new End().in(shell));
   }
 
-  /** The active simulated failures, printed by every test command (docs/schemas/test.json). */
+  /** The active simulated failures, printed by every test command (docs/reference/schemas/test.json). */
   record Simulated(List<SimulatedFailure> simulated) {
     static int answer(Shell shell) throws IOException {
       Simulated now = new Simulated(shell.layout().simulatedFailures().at(shell.time().now()));

@@ -4,7 +4,7 @@ package io.backstay.cli.terminal;
 public enum OutputFormat {
   /** Human-readable; may change in any release. */
   TEXT,
-  /** One JSON document, as described in docs/schemas. */
+  /** One JSON document, as described in docs/reference/schemas. */
   JSON,
   /** One JSON value per line. For a list, each line has one item. */
   JSONL;

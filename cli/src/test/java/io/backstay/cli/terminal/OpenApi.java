@@ -23,7 +23,7 @@ final class OpenApi {
   }
 
   /**
-   * @param schemas the content of docs/schemas, by name. The schemas in use are copied, so that the
+   * @param schemas the content of docs/reference/schemas, by name. The schemas in use are copied, so that the
    *     description is self-contained
    */
   static ObjectNode of(List<Route> routes, Map<String, ObjectNode> schemas) {

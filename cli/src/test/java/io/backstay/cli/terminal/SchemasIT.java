@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/schemas} and the gateway's {@code openapi.json} are generated from the records that
+ * {@code docs/reference/schemas} and the gateway's {@code openapi.json} are generated from the records that
  * {@code schemas.txt} names. To update them, run this test with {@code -Dbackstay.write=true}.
  */
 class SchemasIT {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The steps of a recovery, in order (docs/schemas/recover-plan.json). After each step, the facts
+ * The steps of a recovery, in order (docs/reference/schemas/recover-plan.json). After each step, the facts
  * are collected again, so later steps may turn out to be unnecessary, and others may be added.
  */
 public record RecoveryOutline(List<Step> steps) {

@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * A diagnosis formatted for output (docs/schemas/doctor.json).
+ * A diagnosis formatted for output (docs/reference/schemas/doctor.json).
  *
  * @param findings sorted in repair order
  * @param unknown what could not be determined

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A problem formatted for output (docs/schemas/doctor.json).
+ * A problem formatted for output (docs/reference/schemas/doctor.json).
  *
  * @param id identifier that is stable for as long as the failure lasts
  * @param kind what is affected and how, such as {@code archive-away}

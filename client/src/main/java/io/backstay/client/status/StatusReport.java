@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The state of the group on this host (docs/schemas/status.json). It contains only facts that a
+ * The state of the group on this host (docs/reference/schemas/status.json). It contains only facts that a
  * server has just confirmed. Everything else is reported as unknown, with the time of the last
  * confirmation.
  *

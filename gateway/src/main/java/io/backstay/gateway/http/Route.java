@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * requires a pass for that volume.
  *
  * @param path below /api/v1; {@code {volume}} matches a volume's name
- * @param result the name of a schema in docs/schemas, or a media type such as {@code
+ * @param result the name of a schema in docs/reference/schemas, or a media type such as {@code
  *     text/event-stream}; empty if there is no content
  * @param body the name of the schema of the JSON body, if there is one
  * @param filtersVolumes whether the handler itself limits its answer to the volumes of the pass

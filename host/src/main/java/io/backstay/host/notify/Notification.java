@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A notification, as it is sent (docs/schemas/notification.json).
+ * A notification, as it is sent (docs/reference/schemas/notification.json).
  *
  * @param event "found", "over" or "test"
  * @param text human-readable; chat programs display this field when they receive the webhook

@@ -92,7 +92,7 @@ with open(f"{root}/docs/reference/dependencies.md", "w") as out:
     out.write(
         f"""# Dependencies
 
-The third-party software that Backstay ships, with versions and licences. `deployment/dependencies.py` writes this page, and `DependenciesIT` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
+The third-party software that Backstay ships, with versions and licences. `scripts/dependencies.py` writes this page, and `DependenciesIT` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
 
 To look for known vulnerabilities, see [SECURITY.md](../../SECURITY.md#known-vulnerabilities).
 

@@ -29,7 +29,7 @@ run_package() {
 
   "$java_home/bin/jlink" --add-modules "$java_modules" --strip-debug --no-header-files --no-man-pages --output "$lib/java"
   cp "$root/backstay" "$lib/"
-  install -D -m 644 "$root/deployment/train.sh" "$lib/deployment/train.sh"
+  install -D -m 644 "$root/scripts/train.sh" "$lib/scripts/train.sh"
   install -m 755 "$temporal" "$lib/temporal"
   cp -r "$app" "$lib/.app/$id"
   rm -f "$lib/.app/$id"/*.aot*

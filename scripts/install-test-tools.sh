@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deployment/install-test-tools.sh [--check] integration | ci | system
+# Usage: scripts/install-test-tools.sh [--check] integration | ci | system
 #
 # Installs what the tests of a Maven profile need: the Debian packages of test-tools.txt (as root), the Temporal server, and,
 # for ci and system, two S3 servers and actionlint from conda-forge (with micromamba). "./backstay test" needs none of these.
@@ -23,7 +23,7 @@ includes() { ((rank[$profile] >= rank[$1])); }
 
 missing_packages() {
   local level tool package
-  grep -v '^#' "$root/deployment/test-tools.txt" | while read -r level tool package; do
+  grep -v '^#' "$root/scripts/test-tools.txt" | while read -r level tool package; do
     includes "$level" || continue
     case $tool in
       /*) [[ -e $tool ]] ;;
@@ -67,7 +67,7 @@ check_and_link() {
   fi
   ln -sfn "$conda/bin" "$links/conda"
   if includes ci && ! has_conda_programs; then missing+=("${conda_packages[@]}"); fi
-  ((${#missing[@]} == 0)) || die "the $profile tests need: ${missing[*]}. To install them: deployment/install-test-tools.sh $profile"
+  ((${#missing[@]} == 0)) || die "the $profile tests need: ${missing[*]}. To install them: scripts/install-test-tools.sh $profile"
 }
 
 profile=${*: -1}

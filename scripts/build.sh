@@ -104,7 +104,7 @@ publish() {
     require_space "$root"
     mkdir -p "$fresh"
     cp -pr "$root"/cli/target/app/. "$fresh/"
-    "$java_home/bin/java" -XX:TieredStopAtLevel=1 "$root/deployment/UnsignJars.java" "$fresh"/bc*.jar >&2
+    "$java_home/bin/java" -XX:TieredStopAtLevel=1 "$root/scripts/UnsignJars.java" "$fresh"/bc*.jar >&2
     echo "$checksum" >"$fresh/build"
     touch -d "$1" "$fresh/stamp"
     mv "$fresh" "$app_root/$id"

@@ -415,32 +415,32 @@ run_bench() {
   case $what in
     full-backup | hash-backup | restore | files | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
     attach)
-      # shellcheck source=deployment/bench-attach.sh
-      source "$root/deployment/bench-attach.sh"
+      # shellcheck source=system-tests/bench/attach.sh
+      source "$root/system-tests/bench/attach.sh"
       attach
       ;;
     console)
-      # shellcheck source=deployment/bench-console.sh
-      source "$root/deployment/bench-console.sh"
+      # shellcheck source=system-tests/bench/console.sh
+      source "$root/system-tests/bench/console.sh"
       console
       ;;
     pool)
-      # shellcheck source=deployment/bench-pool.sh
-      source "$root/deployment/bench-pool.sh"
+      # shellcheck source=system-tests/bench/pool.sh
+      source "$root/system-tests/bench/pool.sh"
       pool
       ;;
     bucket)
-      # shellcheck source=deployment/bench-pool.sh
-      source "$root/deployment/bench-pool.sh"
-      # shellcheck source=deployment/bench-bucket.sh
-      source "$root/deployment/bench-bucket.sh"
+      # shellcheck source=system-tests/bench/pool.sh
+      source "$root/system-tests/bench/pool.sh"
+      # shellcheck source=system-tests/bench/bucket.sh
+      source "$root/system-tests/bench/bucket.sh"
       bucket
       ;;
     age | age-pool | age-real)
-      # shellcheck source=deployment/bench-pool.sh
-      source "$root/deployment/bench-pool.sh"
-      # shellcheck source=deployment/bench-age.sh
-      source "$root/deployment/bench-age.sh"
+      # shellcheck source=system-tests/bench/pool.sh
+      source "$root/system-tests/bench/pool.sh"
+      # shellcheck source=system-tests/bench/age.sh
+      source "$root/system-tests/bench/age.sh"
       "${what/-/_}"
       ;;
     *) die 2 "there is no benchmark '$what'; see backstay bench" ;;

@@ -5,9 +5,9 @@ s3_port=61333
 # Starts SeaweedFS with an empty bucket that has Object Lock.
 start_store() {
   local bin
-  "$root/deployment/install-test-tools.sh" --check none
+  "$root/scripts/install-test-tools.sh" --check none
   bin=$root/target/test-tools/conda
-  [[ -x $bin/weed ]] || die 1 "SeaweedFS is missing; run deployment/install-test-tools.sh system"
+  [[ -x $bin/weed ]] || die 1 "SeaweedFS is missing; run scripts/install-test-tools.sh system"
   export AWS_ACCESS_KEY_ID=bench AWS_SECRET_ACCESS_KEY=bench-secret AWS_ENDPOINT_URL=http://127.0.0.1:$s3_port
   mkdir -p "$work/disks/store"
   (cd "$work/disks" && exec "$bin/weed" server -dir=store -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \

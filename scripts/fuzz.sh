@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Fuzzes one reader with Jazzer: deployment/fuzz.sh CLASS [SECONDS], where CLASS is a *FuzzTest.
+# Fuzzes one reader with Jazzer: scripts/fuzz.sh CLASS [SECONDS], where CLASS is a *FuzzTest.
 # An input that makes it fail is saved among the test's resources, so the test fails until it is fixed.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
-name=${1:?usage: deployment/fuzz.sh CLASS [SECONDS]}
+name=${1:?usage: scripts/fuzz.sh CLASS [SECONDS]}
 source=$(find . -path "*/src/test/java/*/$name.java")
 module=${source%%/src/*} class=${source#*/java/} class=${class%.java}
 corpus=$module/src/test/resources/fuzz/$name
