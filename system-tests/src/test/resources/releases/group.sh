@@ -75,8 +75,7 @@ prove() {
   backstay volume set vol0 --device /var/lib/disk.img # unpacked, so another file
   backstay backup hash vol0
   backstay host upgrade --finish
-  [[ $(backstay -o json doctor || true) == *'"retention-unscheduled"'* ]]
-  backstay retain set log0 --keep-last 10 --keep-daily 7 # as doctor advises
+  [[ $(backstay -o json doctor || true) != *'"retention-unscheduled"'* ]] # the policy kept its schedule
   local tries=0
   until backstay doctor; do ((++tries < 60)); done
 }

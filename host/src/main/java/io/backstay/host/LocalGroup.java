@@ -29,6 +29,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Time;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
@@ -319,6 +320,8 @@ public final class LocalGroup implements Closeable {
                   "%s does not have permission to read %s"
                       .formatted(System.getProperty("user.name"), layout.groupFile()))
               .next("run the command as " + owner() + ", or specify another directory with --dir"));
+    } catch (UnsupportedFormatException e) {
+      throw new RefusedException(e.refusal().attempted(attempted));
     } catch (DamagedGroupException e) {
       throw damaged(attempted, e.getMessage());
     }

@@ -19,7 +19,7 @@ public record BucketProbe(Bucket bucket) {
   private static final Duration TEST_LOCK = Duration.ofMinutes(10);
 
   private static final byte[] MARKER_TEXT =
-      "An encrypted copy made by Backstay, format 2. To read it: backstay bucket points --help\n"
+      "An encrypted copy made by Backstay, format 3. To read it: backstay bucket points --help\n"
           .getBytes(StandardCharsets.US_ASCII);
 
   /**

@@ -1,5 +1,6 @@
 package io.backstay.catalog;
 
+import io.backstay.model.UnsupportedFormatException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -15,7 +16,7 @@ import java.util.zip.CRC32C;
  * <pre>
  *  off  size  header
  *    0     8  magic "BKSCATLG" (log) or "BKSCATSN" (snapshot)
- *    8     4  format version, 4: see {@link CatalogChange}
+ *    8     4  format version, 5: see {@link CatalogChange}
  *   12     8  generation, the number in the file's name
  *   20     4  CRC32C of bytes 0 .. 19
  *
@@ -33,7 +34,7 @@ import java.util.zip.CRC32C;
  * entry after them, the file is damaged and is refused.
  */
 final class LogFile {
-  static final int FORMAT_VERSION = 4;
+  static final int FORMAT_VERSION = 5;
   static final int HEADER_BYTES = 24;
   static final int ENTRY_HEADER_BYTES = 20;
   static final int BODY_BYTES_MAX = 32 * 1024 * 1024;
@@ -140,11 +141,8 @@ final class LogFile {
       throw new DamagedLogException(
           "%s does not begin with the header of a catalog %s".formatted(where, kind.word));
     }
-    if (in.getInt(8) < 1 || in.getInt(8) > FORMAT_VERSION) {
-      throw new IOException(
-          "%s has format version %d, but this release reads only versions 1 to %d; use the release that wrote the file"
-              .formatted(where, in.getInt(8), FORMAT_VERSION));
-    }
+    if (in.getInt(8) != FORMAT_VERSION)
+      throw new UnsupportedFormatException(where, in.getInt(8), FORMAT_VERSION);
     if (in.getLong(12) != generation) {
       throw new DamagedLogException(
           "the header of %s says generation %d; the file was renamed or copied"

@@ -1,6 +1,7 @@
 package io.backstay.metadata;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -15,15 +16,17 @@ import java.util.zip.CRC32C;
  * rest, followed by JSON.
  *
  * <pre>
- *   backstay-metadata 1 crc32c=0f1e2d3c bytes=532
+ *   backstay-metadata 2 crc32c=0f1e2d3c bytes=532
  *   { ... }
  * </pre>
  */
 public final class MetadataFile<T> {
+  private static final int VERSION = 2;
   private static final Pattern FIRST_LINE =
-      Pattern.compile("backstay-metadata 1 crc32c=([0-9a-f]{8}) bytes=(\\d{1,9})");
+      Pattern.compile("backstay-metadata " + VERSION + " crc32c=([0-9a-f]{8}) bytes=(\\d{1,9})");
 
-  private static final Pattern OTHER_VERSION = Pattern.compile("backstay-metadata ([2-9]|1\\d+) ");
+  private static final Pattern OTHER_VERSION =
+      Pattern.compile("backstay-metadata (?!" + VERSION + " )([1-9]\\d{0,8}) ");
 
   private final Directory directory;
   private final String name;
@@ -39,6 +42,7 @@ public final class MetadataFile<T> {
    * Empty if there is no such file.
    *
    * @throws DamagedMetadataException if the file is damaged, or not a metadata file
+   * @throws UnsupportedFormatException if another release wrote the file
    */
   public Optional<T> load() throws IOException {
     if (!directory.has(name)) return Optional.empty();
@@ -61,26 +65,23 @@ public final class MetadataFile<T> {
     try {
       return Optional.of(Cbor.json().readValue(content, end + 1, length, type));
     } catch (JsonProcessingException e) {
-      throw ofAnotherRelease(e.getOriginalMessage());
+      throw new UnsupportedFormatException(location(), e.getOriginalMessage());
     }
   }
 
   private IOException unlikeOurs(String firstLine) {
-    return OTHER_VERSION.matcher(firstLine).lookingAt()
-        ? ofAnotherRelease("'%s'".formatted(firstLine))
+    Matcher other = OTHER_VERSION.matcher(firstLine);
+    return other.lookingAt()
+        ? new UnsupportedFormatException(location(), Integer.parseInt(other.group(1)), VERSION)
         : damaged("its first line is not a Backstay header");
   }
 
-  /** The file is intact, but only the release that wrote it can read it. */
-  private IOException ofAnotherRelease(String found) {
-    return new IOException(
-        "%s in %s was written by another release of Backstay: %s. Nothing was changed. Use the release that wrote the file"
-            .formatted(name, directory.description(), found));
+  private String location() {
+    return name + " in " + directory.description();
   }
 
   private IOException damaged(String how) {
-    return new DamagedMetadataException(
-        "cannot read %s in %s: %s".formatted(name, directory.description(), how));
+    return new DamagedMetadataException("cannot read %s: %s".formatted(location(), how));
   }
 
   /** The value is durable when this returns. */
@@ -91,8 +92,8 @@ public final class MetadataFile<T> {
   static <T> byte[] encode(T value) throws IOException {
     byte[] json = Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(value);
     String line =
-        "backstay-metadata 1 crc32c=%s bytes=%d\n"
-            .formatted(checksum(json, 0, json.length), json.length);
+        "backstay-metadata %d crc32c=%s bytes=%d\n"
+            .formatted(VERSION, checksum(json, 0, json.length), json.length);
     byte[] first = line.getBytes(StandardCharsets.US_ASCII);
     byte[] content = new byte[first.length + json.length];
     System.arraycopy(first, 0, content, 0, first.length);

@@ -1,5 +1,6 @@
 package io.backstay.server;
 
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.LongMessages;
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *  off  size  field
  *    0     4  magic "BKCC"
- *    4     4  version, 1
+ *    4     4  version, 2
  *    8     4  content bytes n, 1 .. 16777216
  *   12     4  CRC32C of bytes 0 .. 11 and the content
  *   16     n  content: CBOR of {confirmed, records}
@@ -33,7 +34,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
   public static final String FILE = "catalog-copy";
   private static final Logger LOG = LoggerFactory.getLogger(CatalogCopy.class);
   private static final int MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'C' << 24;
-  private static final int VERSION = 1;
+  private static final int VERSION = 2;
   private static final int HEADER_BYTES = 16;
   private static final int CONTENT_BYTES_MAX = LongMessages.BYTES_MAX;
 
@@ -42,15 +43,31 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     Objects.requireNonNull(records, "records");
   }
 
-  /** Loads the copy in the directory. A damaged copy is logged and treated as missing. */
+  /**
+   * Loads the copy in the directory. A damaged copy is logged and treated as missing.
+   *
+   * @throws UnsupportedFormatException if another release wrote the copy
+   */
   public static Optional<CatalogCopy> load(Directory directory) throws IOException {
-    return directory.has(FILE)
-        ? read(directory.read(FILE), directory.description())
-        : Optional.empty();
+    if (!directory.has(FILE)) return Optional.empty();
+    byte[] file = directory.read(FILE);
+    requireSupportedFormat(file, FILE + " in " + directory.description());
+    return read(file, directory.description());
+  }
+
+  /** Refuses an intact copy of another version. A damaged copy passes this check. */
+  public static void requireSupportedFormat(byte[] file, String where)
+      throws UnsupportedFormatException {
+    ByteBuffer in = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
+    if (file.length > HEADER_BYTES
+        && in.getInt(0) == MAGIC
+        && in.getInt(4) != VERSION
+        && in.getInt(12) == checksum(in))
+      throw new UnsupportedFormatException(where, in.getInt(4), VERSION);
   }
 
   /**
-   * Like {@link #load}, but from the file's content.
+   * Decodes a file's content. Empty if it is damaged or has another version.
    *
    * @param where the location, for log messages
    */
@@ -84,7 +101,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
           "the file (%d bytes) does not begin with BKCC".formatted(file.length));
     }
     if (in.getInt(4) != VERSION) {
-      throw new DamagedCopyException("version %d, expected 1".formatted(in.getInt(4)));
+      throw new DamagedCopyException("version %d, expected %d".formatted(in.getInt(4), VERSION));
     }
     int contentBytes = in.getInt(8);
     if (contentBytes < 1

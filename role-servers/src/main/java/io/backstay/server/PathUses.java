@@ -1,11 +1,13 @@
 package io.backstay.server;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.metadata.TwinFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.DeviceStack;
 import io.backstay.seam.Devices;
@@ -13,6 +15,7 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +46,8 @@ public final class PathUses {
   /**
    * A server's entry in the shared directory.
    *
-   * @param marker path of a file that is deleted together with the server
+   * @param marker path of a file that is deleted together with the server. Other releases read this
+   *     field, so its name must not change
    * @param files Backstay's directories, which must not contain a target or source
    */
   private record Owner(
@@ -276,7 +280,7 @@ public final class PathUses {
       if (name.equals(OTHER_USER)) continue;
       Optional<Owner> other = other(machine, name);
       if (other.isEmpty()) continue;
-      if (isGone(other.get())) {
+      if (isGone(other.get().marker())) {
         machine.delete(name);
         machine.delete(name + TwinFile.COPY);
       } else owners.add(other.get());
@@ -284,7 +288,7 @@ public final class PathUses {
     if (!machine.has(OTHER_USER)) return owners;
     Directory others = machine.child(OTHER_USER);
     for (String name : others.list())
-      other(others, name).filter(owner -> !isGone(owner)).ifPresent(owners::add);
+      other(others, name).filter(owner -> !isGone(owner.marker())).ifPresent(owners::add);
     return owners;
   }
 
@@ -296,6 +300,12 @@ public final class PathUses {
     } catch (NoSuchFileException e) {
       return Optional
           .empty(); // Another server has just removed this file because its owner no longer exists.
+    } catch (UnsupportedFormatException e) {
+      // Entries outlive their servers, and a deleted group must not block this host forever.
+      String text = new String(directory.read(name), StandardCharsets.UTF_8);
+      JsonNode marker = Cbor.json().readTree(text.substring(text.indexOf('\n') + 1)).path("marker");
+      if (marker.isTextual() && isGone(marker.textValue())) return Optional.empty();
+      throw e;
     }
   }
 
@@ -310,9 +320,9 @@ public final class PathUses {
   }
 
   /** Whether the server's directory was deleted, which releases all its paths. */
-  private boolean isGone(Owner owner) {
+  private boolean isGone(String marker) {
     try {
-      return devices.examine(owner.marker()).kind() == DeviceFacts.Kind.ABSENT;
+      return devices.examine(marker).kind() == DeviceFacts.Kind.ABSENT;
     } catch (IOException e) {
       return false;
     }

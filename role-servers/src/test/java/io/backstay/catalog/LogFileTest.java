@@ -5,12 +5,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.catalog.LogFile.Entry;
 import io.backstay.catalog.LogFile.Kind;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
 class LogFileTest {
@@ -23,9 +27,9 @@ class LogFileTest {
         .isEqualTo(
             "424b53434154"
                 + "4c47" // magic BKSCATLG
-                + "04000000" // format version
+                + "05000000" // format version
                 + "0300000000000000" // generation
-                + "32f37876" // CRC32C of the header
+                + "02270947" // CRC32C of the header
                 + "424b4345" // magic BKCE
                 + "2c000000" // body bytes
                 + "2900000000000000" // revision 41
@@ -42,9 +46,9 @@ class LogFileTest {
     assertThat(HexFormat.of().formatHex(LogFile.snapshot(1, new Entry(0, Cbor.write(empty)))))
         .isEqualTo(
             "424b53434154534e" // magic BKSCATSN
-                + "04000000" // format version
+                + "05000000" // format version
                 + "0100000000000000" // generation
-                + "64e69d07" // CRC32C of the header
+                + "5432ec36" // CRC32C of the header
                 + "424b4345" // magic BKCE
                 + "5c000000" // body bytes
                 + "0000000000000000" // revision
@@ -133,15 +137,16 @@ class LogFileTest {
         .hasMessageContaining("header of a catalog snapshot");
     assertThatThrownBy(() -> LogFile.read("x", Kind.LOG, 2, log))
         .hasMessageContaining("generation 1");
-    byte[] newer = log.clone();
-    newer[8] = 5;
-    java.util.zip.CRC32C crc = new java.util.zip.CRC32C();
-    crc.update(newer, 0, 20);
-    java.nio.ByteBuffer.wrap(newer)
-        .order(java.nio.ByteOrder.LITTLE_ENDIAN)
-        .putInt(20, (int) crc.getValue());
-    assertThatThrownBy(() -> LogFile.read("x", Kind.LOG, 1, newer))
-        .hasMessageContaining("format version 5, but this release reads");
+    for (int version : new int[] {4, 6}) {
+      ByteBuffer other =
+          ByteBuffer.wrap(log.clone()).order(ByteOrder.LITTLE_ENDIAN).putInt(8, version);
+      CRC32C crc = new CRC32C();
+      crc.update(other.array(), 0, 20);
+      other.putInt(20, (int) crc.getValue());
+      assertThatThrownBy(() -> LogFile.read("x", Kind.LOG, 1, other.array()))
+          .isInstanceOf(UnsupportedFormatException.class)
+          .hasMessageContaining("format version %d, but this release reads", version);
+    }
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.backstay.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.Sample;
@@ -12,13 +13,14 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class MetadataFileTest {
   private static final Sample SAMPLE = new Sample("vol0", 7, Optional.empty());
 
   private static final String GOLDEN =
       """
-      backstay-metadata 1 crc32c=d1b9e896 bytes=54
+      backstay-metadata 2 crc32c=d1b9e896 bytes=54
       {
         "volume" : "vol0",
         "gid" : 7,
@@ -52,7 +54,7 @@ class MetadataFileTest {
   @CsvSource(
       quoteCharacter = '~',
       value = {
-        "backstay-metadata 1, backstay-metadata 1x, first line",
+        "backstay-metadata 2, backstay-metadata 2x, first line",
         "crc32c=d1b9e896, crc32c=d1b9e897, checksum",
         "bytes=54, bytes=55, 55",
         "\"gid\" : 7, \"gid\" : 8, checksum",
@@ -67,11 +69,15 @@ class MetadataFileTest {
   }
 
   /** The file is intact and must not count as lost. */
-  @Test
-  void aFileFromAnotherReleaseDoesNotCountAsDamaged() throws Exception {
-    put(GOLDEN.replace("backstay-metadata 1", "backstay-metadata 2"));
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3, 20})
+  void aFileFromAnotherReleaseDoesNotCountAsDamaged(int version) throws Exception {
+    put(GOLDEN.replace("backstay-metadata 2", "backstay-metadata " + version));
     assertThatThrownBy(file::load)
         .isNotInstanceOf(DamagedMetadataException.class)
         .hasMessageContaining("Nothing was changed. Use the release that wrote the file");
+    assertThatThrownBy(new TwinFile<>(directory, "metadata", Sample.class)::load)
+        .isInstanceOf(UnsupportedFormatException.class);
+    assertThat(directory.list()).containsExactly("metadata");
   }
 }

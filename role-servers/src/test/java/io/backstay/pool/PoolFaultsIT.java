@@ -16,6 +16,7 @@ import io.backstay.wire.PoolFacts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -74,6 +75,19 @@ class PoolFaultsIT {
     pool.mounts.beforeEachOperation((path, operation) -> {});
     pool.await("the repair", facts -> facts.failures().isEmpty() && facts.tolerance() == 2);
     assertContent("image", image);
+  }
+
+  @Test
+  void aDiskInAnOlderFormatIsNotTakenForABlankOne() throws Exception {
+    pool.mounts.mount("/old").capacity(256 * MIB);
+    var disk = pool.mounts.create("/old");
+    byte[] label =
+        "backstay-metadata 1 crc32c=297bd0aa bytes=2\n{}".getBytes(StandardCharsets.US_ASCII);
+    disk.publish("label", label);
+    assertThatThrownBy(() -> pool.pool.init("/old")).hasMessageContaining("not blank");
+    assertThatThrownBy(() -> pool.pool.add("/old")).hasMessageContaining("another release");
+    assertThat(disk.list()).containsExactly("label");
+    assertThat(disk.read("label")).isEqualTo(label);
   }
 
   @Test

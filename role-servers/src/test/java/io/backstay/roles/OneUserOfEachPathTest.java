@@ -32,6 +32,7 @@ import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -125,6 +126,20 @@ class OneUserOfEachPathTest {
     });
     PathUses.requireUnused("/target", machine, disk.devices());
     assertThat(machine.has("gone")).isFalse();
+  }
+
+  @Test
+  void anEntryInAnOlderFormatIsRefusedUntilItsServerIsDeleted() throws Exception {
+    MemoryDisk disk = group.storage.disk;
+    Directory machine = disk.directory("/machine");
+    String entry = "backstay-metadata 1 crc32c=00000000 bytes=28\n{\"marker\":\"/old/uses-paths\"}";
+    machine.publish("old", entry.getBytes(StandardCharsets.UTF_8));
+    disk.directory("/old").append("uses-paths").close();
+    assertThatThrownBy(() -> PathUses.requireUnused("/target", machine, disk.devices()))
+        .hasMessageContaining("another release");
+
+    disk.directory("/old").delete("uses-paths");
+    PathUses.requireUnused("/target", machine, disk.devices());
   }
 
   /** Rule N11: root and the user of the other servers share one list. */

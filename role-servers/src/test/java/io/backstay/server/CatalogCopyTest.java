@@ -1,10 +1,14 @@
 package io.backstay.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
+import io.backstay.model.UnsupportedFormatException;
+import io.backstay.seam.Directory;
 import io.backstay.twin.Brief;
+import io.backstay.twin.MemoryDisk;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
@@ -25,9 +29,9 @@ class CatalogCopyTest {
     assertThat(HexFormat.of().formatHex(copy.encode()))
         .isEqualTo(
             "424b4343" // magic
-                + "01000000" // version
+                + "02000000" // version
                 + "a9000000" // content bytes
-                + "87f9e888" // checksum of header and content
+                + "7550f18b" // checksum of header and content
                 + "bf69636f6e6669726d656474323032362d31312d32315431323a30303a30305a" // {"confirmed": "2026-11-21T12:00:00Z"
                 + "677265636f726473bf6269736f636174616c6f672d7265636f726473" // "records": {"is":
                 // "catalog-records"
@@ -41,5 +45,18 @@ class CatalogCopyTest {
     // "reservations":
     // []}}
     assertThat(CatalogCopy.decode(copy.encode())).isEqualTo(copy);
+  }
+
+  @Test
+  void anOlderCopyIsRefusedButADamagedOneCountsAsMissing() throws Exception {
+    Directory directory = new MemoryDisk().directory("/server");
+    byte[] older = HexFormat.of().parseHex("424b43430100000002000000e91dcb54bfff");
+    directory.publish(CatalogCopy.FILE, older);
+    assertThatThrownBy(() -> CatalogCopy.load(directory))
+        .isInstanceOf(UnsupportedFormatException.class);
+
+    older[4] ^= 8;
+    directory.publish(CatalogCopy.FILE, older);
+    assertThat(CatalogCopy.load(directory)).isEmpty();
   }
 }

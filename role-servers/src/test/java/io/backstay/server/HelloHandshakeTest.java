@@ -19,6 +19,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Message.Hello;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
+import io.backstay.wire.Protocol;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.time.Duration;
@@ -82,7 +83,7 @@ class HelloHandshakeTest {
 
   @Test
   void aServerThatNeverSawTheCatalogIsNotInADifferentHistory() throws Exception {
-    assertThat(meet(hello("g", "s0", 1, 1), inHistory("a0", "00000002")))
+    assertThat(meet(hello("g", "s0", 1, Protocol.VERSION_MAX), inHistory("a0", "00000002")))
         .extracting(Agreement::otherHistory)
         .containsOnly(Optional.empty());
   }
@@ -95,6 +96,14 @@ class HelloHandshakeTest {
   void releasesWithNoCommonVersionSaySoAndDisconnect() throws Exception {
     assertBothRefuse(hello("g", "s0", 1, 2), hello("g", "a0", 3, 4), RefusalCode.UNSUPPORTED);
     assertBothRefuse(hello("g", "s0", 3, 4), hello("g", "a0", 1, 2), RefusalCode.UNSUPPORTED);
+  }
+
+  @Test
+  void aServerWithProtocolVersion1IsRefused() throws Exception {
+    assertBothRefuse(
+        hello("g", "s0", 1, 1),
+        new HelloHandshake("g", "a0", "test", time),
+        RefusalCode.UNSUPPORTED);
   }
 
   /** Rule N12: the old server would not understand what the others write. */
@@ -193,7 +202,7 @@ class HelloHandshakeTest {
   private HelloHandshake hello(String group, String name, int versionMin, int versionMax) {
     return new HelloHandshake(
         new Hello(group, name, versionMin, versionMax, "test " + versionMax, Optional.empty()),
-        Optional::empty,
+        new Using(versionMin),
         time);
   }
 

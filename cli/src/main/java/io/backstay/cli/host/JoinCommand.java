@@ -72,7 +72,7 @@ import picocli.CommandLine.Parameters;
             + " Starts the servers listed in the invitation, and checks that the hosts can reach"
             + " each other. Exit code 3: some connections do not work. Afterwards, 'backstay up'"
             + " and 'backstay down' start and stop this host's servers.",
-    footer = {"  backstay join bk1.eyJob3N0Ijoi", "  backstay join - < invitation"})
+    footer = {"  backstay join bk2.eyJob3N0Ijoi", "  backstay join - < invitation"})
 public final class JoinCommand extends ShellCommand {
   private static final Duration LISTENING_MAX = Duration.ofSeconds(15);
   private static final Duration LOOK_EVERY = Duration.ofMillis(500);

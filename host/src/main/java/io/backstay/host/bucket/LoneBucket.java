@@ -70,7 +70,7 @@ public final class LoneBucket implements Closeable {
 
   /**
    * @throws RefusedException {@code not-found} if there is no copy, {@code not-authorised} if the
-   *     passphrase is wrong
+   *     passphrase is wrong, {@code unsupported} if another release wrote the bucket
    */
   public static LoneBucket open(Access access, char[] passphrase, Time time)
       throws RefusedException, IOException {
@@ -109,6 +109,7 @@ public final class LoneBucket implements Closeable {
     // All kits are compared: an archive that was down may upload an outdated one late, and the
     // objects of a copied bucket arrive in any order.
     Optional<Kit> newest = Optional.empty();
+    Optional<Refusal> unsupported = Optional.empty();
     for (ObjectStore.Entry entry : entries) {
       try {
         byte[] file = Bucket.download(store, entry.object());
@@ -120,11 +121,15 @@ public final class LoneBucket implements Closeable {
         if (newest.isEmpty() || found.content.made().isAfter(newest.get().content.made()))
           newest = Optional.of(found);
       } catch (RefusedException e) {
-        continue; // It has another passphrase, or it is damaged or forged.
+        // Skip a kit that has another passphrase or format, or is damaged or forged.
+        if (e.refusal().code() == RefusalCode.UNSUPPORTED) unsupported = Optional.of(e.refusal());
       } catch (BucketException e) {
         if (!e.isDamage()) throw e;
       }
     }
+    if (keys.isEmpty() && unsupported.isPresent())
+      throw new RefusedException(
+          unsupported.get().attempted("open the bucket at " + access.address));
     return newest.orElseThrow(() ->
         new RefusedException(
             Refusal.of(

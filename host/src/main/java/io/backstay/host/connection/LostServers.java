@@ -30,10 +30,11 @@ public final class LostServers {
     LostServers lost = new LostServers(group.ownNode().orElseGet(group::catalog).name());
     Optional<LostCatalog.Lost> files = new LostCatalog(layout, group).look();
     if (files.isPresent()) {
-      boolean wasMounted = new ServerDirectory(layout, lost.catalog).wasMounted();
+      boolean isUnsupported = files.get().hasUnsupportedFormat();
+      boolean isElsewhere = isUnsupported || new ServerDirectory(layout, lost.catalog).wasMounted();
       lost.missing.put(
-          lost.catalog, new HostFacts.Missing(files.get().why(), wasMounted, files.get().isOld()));
-      lost.names.add(lost.catalog);
+          lost.catalog, new HostFacts.Missing(files.get().why(), isElsewhere, files.get().isOld()));
+      if (!isUnsupported) lost.names.add(lost.catalog);
     }
     for (ServerRecord server : group.servers()) {
       if (lost.missing.containsKey(server.name()) || !ServerDirectory.isOf(server.role())) continue;
@@ -42,6 +43,7 @@ public final class LostServers {
       if (why.isEmpty()) continue;
       boolean isElsewhere =
           why.get().code() == RefusalCode.ALREADY_RUNNING
+              || why.get().code() == RefusalCode.UNSUPPORTED
               || directory.wasMounted()
               || isExchanged(layout, group, server.name());
       if (!isElsewhere) lost.names.add(server.name());

@@ -5,6 +5,7 @@ import io.backstay.device.FileDirectory;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.NodeList;
 import io.backstay.model.RefusedException;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.CatalogProof;
 import java.io.IOException;
@@ -105,10 +106,16 @@ public record CatalogCopies(Layout layout, String group) {
 
   private List<Found> all() throws IOException {
     List<Found> copies = new ArrayList<>();
-    for (Path copy : files())
-      CatalogCopy.load(FileDirectory.at(copy.getParent()))
-          .filter(read -> read.records().group().equals(group))
-          .ifPresent(read -> copies.add(new Found(copy, read)));
+    for (Path copy : files()) {
+      try {
+        CatalogCopy.load(FileDirectory.at(copy.getParent()))
+            .filter(read -> read.records().group().equals(group))
+            .ifPresent(read -> copies.add(new Found(copy, read)));
+      } catch (UnsupportedFormatException e) {
+        // Only the server that owns this directory is refused.
+        LOG.debug("a copy of the catalog is not used: {}", e.getMessage());
+      }
+    }
     return copies;
   }
 

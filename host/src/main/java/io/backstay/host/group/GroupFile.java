@@ -2,12 +2,14 @@ package io.backstay.host.group;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.SmallFile;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.model.WebAddress;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -31,7 +33,8 @@ import java.util.stream.Stream;
 /**
  * The file group.json: the choices that {@code up} made when it created the group (rule K8).
  *
- * @param format format version of this file
+ * @param format format version of the group's directory, including the files that have no version
+ *     of their own
  * @param group id of the group; part of every certificate
  * @param node name of this host in the group
  * @param servers catalog, storages, proxies, archives, workers, gateways, in the order in which
@@ -53,7 +56,7 @@ public record GroupFile(
     Boolean test,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, WebAddress> consoles) {
-  public static final int FORMAT = 1;
+  public static final int FORMAT = 2;
   public static final String LOOPBACK = "127.0.0.1:";
   private static final Pattern PORT = Pattern.compile(":(\\d{1,5})(/|$)");
 
@@ -354,10 +357,17 @@ public record GroupFile(
   /**
    * @throws java.nio.file.NoSuchFileException if there is no such file
    * @throws DamagedGroupException if the file is damaged
+   * @throws UnsupportedFormatException if another release wrote the file
    */
   public static GroupFile read(Layout layout) throws IOException {
     try {
-      return Cbor.json().readValue(Files.readAllBytes(layout.groupFile()), GroupFile.class);
+      byte[] content = Files.readAllBytes(layout.groupFile());
+      // The version comes first, because another format would fail to decode and look damaged.
+      JsonNode format = Cbor.json().readTree(content).path("format");
+      if (format.isInt() && format.intValue() != FORMAT)
+        throw new UnsupportedFormatException(
+            layout.groupFile().toString(), format.intValue(), FORMAT);
+      return Cbor.json().readValue(content, GroupFile.class);
     } catch (JsonProcessingException e) {
       throw new DamagedGroupException(
           "%s cannot be read: %s".formatted(layout.groupFile(), e.getOriginalMessage()), e);

@@ -6,6 +6,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.OperatorKeys;
@@ -65,8 +66,11 @@ public final class ServerDirectory {
 
   /**
    * @param mounted whether the directory was on a different disk from its parent
+   * @param format the {@link GroupFile#FORMAT} of all files in the directory. Format 1 lacks this
+   *     field
    */
-  record Identity(String name, String uuid, String path, boolean mounted) {}
+  record Identity(
+      String name, String uuid, String path, boolean mounted, Optional<Integer> format) {}
 
   public ServerDirectory(Layout layout, String server) {
     this(server, layout.serverDirectory(server), layout.config(server));
@@ -92,6 +96,8 @@ public final class ServerDirectory {
 
   /** Why the server must not be started; empty if it may be started. Changes nothing. */
   public Optional<Refusal> look() throws IOException {
+    Optional<Refusal> unsupported = checkFormat();
+    if (unsupported.isPresent()) return unsupported;
     Path copy = directory.resolve(SignsOfLife.COPY);
     if (Files.exists(copy)) return Optional.of(isCopy(copy));
     Optional<Identity> known = read(outside);
@@ -119,6 +125,20 @@ public final class ServerDirectory {
                     .formatted(
                         wasMounted() ? "mount the server's disk, then run: backstay up; " : "",
                         server)));
+  }
+
+  /** The error if another release wrote the directory. Its files are then not lost or damaged. */
+  public Optional<Refusal> checkFormat() throws IOException {
+    Optional<Identity> found = read(inside);
+    return (found.isPresent() ? found : read(outside))
+        .map(identity -> identity.format().orElse(1))
+        .filter(format -> format != GroupFile.FORMAT)
+        .map(format ->
+            new UnsupportedFormatException(directory.toString(), format, GroupFile.FORMAT)
+                .refusal()
+                .attempted("start " + server)
+                .next(
+                    "use the release that wrote it, or unmount or move that directory; nothing was changed"));
   }
 
   /**
@@ -203,7 +223,8 @@ public final class ServerDirectory {
   private Identity fresh() {
     RandomGenerator random = Time.system().random();
     UUID uuid = new UUID(random.nextLong(), random.nextLong());
-    return new Identity(server, uuid.toString(), directory.toString(), isMounted());
+    return new Identity(
+        server, uuid.toString(), directory.toString(), isMounted(), Optional.of(GroupFile.FORMAT));
   }
 
   private boolean isMounted() {
@@ -222,6 +243,8 @@ public final class ServerDirectory {
    * @throws RefusedException {@code not-empty} if the server's files are not lost
    */
   public Optional<Path> replace() throws IOException, RefusedException {
+    Optional<Refusal> unsupported = checkFormat();
+    if (unsupported.isPresent()) throw new RefusedException(unsupported.get());
     Optional<Path> aside =
         isOfAnother(read(outside), read(inside)) ? Optional.of(setAside()) : Optional.empty();
     if (read(inside).isPresent() || holdsAnything())

@@ -155,10 +155,11 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
   }
 
   private CatalogCopy read(Path file, GroupFile group) throws IOException, RefusedException {
+    byte[] content = Files.readAllBytes(file);
+    CatalogCopy.requireSupportedFormat(content, file.toString());
     List<CatalogCopy> copy =
         CatalogCopies.proven(
-            CatalogCopy.read(Files.readAllBytes(file), file.toString()).stream().toList(),
-            authority(group));
+            CatalogCopy.read(content, file.toString()).stream().toList(), authority(group));
     if (!copy.isEmpty()) return copy.getFirst();
     throw new RefusedException(
         Refusal.of(

@@ -4,14 +4,17 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
- * The line that a person copies from the first host to the new host: "bk1." followed by this record
+ * The line that a person copies from the first host to the new host: "bk2." followed by this record
  * as JSON in URL-safe base64.
  *
  * @param host name of the host that may join
@@ -23,7 +26,11 @@ import java.util.List;
  */
 public record InvitationLine(
     String host, String at, String authority, String secret, List<String> servers) {
-  private static final String BEGIN = "bk1.";
+  /** Also the version of the messages on a {@link JoinChannel}. */
+  private static final int VERSION = 2;
+
+  private static final String BEGIN = "bk" + VERSION + ".";
+  private static final Pattern ANY_PREFIX = Pattern.compile("bk(\\d)\\.");
 
   public InvitationLine {
     servers = List.copyOf(servers);
@@ -38,11 +45,19 @@ public record InvitationLine(
 
   /** Whether an argument is an invitation or a part of one. */
   public static boolean isOne(String word) {
-    return word.strip().startsWith(BEGIN);
+    return ANY_PREFIX.matcher(word.strip()).lookingAt();
   }
 
   public static InvitationLine parse(String line) throws RefusedException {
     String text = line.strip();
+    Matcher prefix = ANY_PREFIX.matcher(text);
+    if (prefix.lookingAt() && !text.startsWith(BEGIN))
+      throw new RefusedException(
+          new UnsupportedFormatException(
+                  "this invitation", Integer.parseInt(prefix.group(1)), VERSION)
+              .refusal()
+              .attempted("join a group")
+              .next("install the same release on both hosts, then create a new invitation"));
     try {
       if (text.startsWith(BEGIN))
         return Cbor.json()

@@ -7,6 +7,7 @@ import io.backstay.files.GuestPaths;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
@@ -29,6 +30,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
@@ -45,7 +48,7 @@ import javax.crypto.spec.SecretKeySpec;
  *
  * <pre>
  *  off  size  field
- *    0     8  "BKKIT 2\n"
+ *    0     8  "BKKIT 3\n"
  *    8    16  salt of the {@link KitKey}
  *   24    12  nonce
  *   36     n  AES-256-GCM of a ZIP archive, whose entry "made" holds the time; the first 36
@@ -56,7 +59,10 @@ import javax.crypto.spec.SecretKeySpec;
  * @param files by path relative to the group's directory
  */
 public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
-  private static final byte[] MAGIC = "BKKIT 2\n".getBytes(StandardCharsets.US_ASCII);
+  private static final int VERSION = 3;
+  private static final Pattern ANY_MAGIC = Pattern.compile("BKKIT (\\d)\n");
+  private static final byte[] MAGIC =
+      ("BKKIT " + VERSION + "\n").getBytes(StandardCharsets.US_ASCII);
   private static final int NONCE_BYTES = 12;
   private static final int HEADER_BYTES = MAGIC.length + KitKey.SALT_BYTES + NONCE_BYTES;
   private static final List<String> KEPT =
@@ -168,8 +174,8 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   /**
    * Derives the key of a kit from its passphrase.
    *
-   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code not-authorised} if it
-   *     has no passphrase
+   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code unsupported} if
+   *     another release wrote it, {@code not-authorised} if it has no passphrase
    */
   public static KitKey key(byte[] file, char[] passphrase) throws RefusedException {
     byte[] salt = Arrays.copyOfRange(header(file), MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
@@ -207,8 +213,8 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   }
 
   /**
-   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code not-authorised} if
-   *     the key is wrong
+   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code unsupported} if
+   *     another release wrote it, {@code not-authorised} if the key is wrong
    */
   public static RecoveryKit decrypted(byte[] file, KitKey key)
       throws RefusedException, IOException {
@@ -257,7 +263,15 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
 
   private static byte[] header(byte[] file) throws RefusedException {
     byte[] header = Arrays.copyOf(file, HEADER_BYTES);
-    if (file.length > HEADER_BYTES && Arrays.equals(header, 0, 8, MAGIC, 0, 8)) return header;
+    Matcher magic = ANY_MAGIC.matcher(new String(header, StandardCharsets.US_ASCII));
+    if (file.length > HEADER_BYTES && magic.lookingAt()) {
+      int version = Integer.parseInt(magic.group(1));
+      if (version == VERSION) return header;
+      throw new RefusedException(
+          new UnsupportedFormatException("the recovery kit", version, VERSION)
+              .refusal()
+              .attempted("read a recovery kit"));
+    }
     throw new RefusedException(
         Refusal.of(RefusalCode.CORRUPT, "this is not a recovery kit")
             .attempted("read a recovery kit")

@@ -15,6 +15,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.model.UnsupportedFormatException;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.ServerProcess;
@@ -52,7 +53,12 @@ public final class LostCatalog {
    * @param why the reason the catalog must not start
    * @param isOld whether the catalog's files are older than the copies on other servers
    */
-  public record Lost(Refusal why, boolean isOld) {}
+  public record Lost(Refusal why, boolean isOld) {
+    /** Whether another release wrote the files, so that they must not be replaced. */
+    public boolean hasUnsupportedFormat() {
+      return why.code() == RefusalCode.UNSUPPORTED;
+    }
+  }
 
   /** Like {@link #lookAtFiles}, but empty while the catalog is running and changing its files. */
   public Optional<Lost> look() throws IOException {
@@ -63,6 +69,8 @@ public final class LostCatalog {
   /** Empty if nothing is lost, if the group is new, or if another host runs the catalog. */
   public Optional<Lost> lookAtFiles() throws IOException {
     if (!group.has(name)) return Optional.empty();
+    Optional<Refusal> unsupported = new ServerDirectory(layout, name).checkFormat();
+    if (unsupported.isPresent()) return unsupported.map(LostCatalog::lost);
     Path kept = kept();
     if (usesRaft() || isEmpty() && isReplicated())
       return new ServerDirectory(layout, name).look().map(LostCatalog::lost);
@@ -70,6 +78,8 @@ public final class LostCatalog {
       boolean isThere =
           Files.isDirectory(kept) && CatalogService.isIn(FileDirectory.at(kept), group.group());
       if (isThere) return older(CatalogService.markIn(FileDirectory.at(kept), group.group()));
+    } catch (UnsupportedFormatException e) {
+      return Optional.of(lost(e.refusal()));
     } catch (IOException e) {
       return Optional.of(
           lost(refusal("the catalog files of group %s are damaged", e.getMessage())));
@@ -103,6 +113,7 @@ public final class LostCatalog {
 
   /** Call before the node starts, so that an empty one does not begin a catalog of its own. */
   public void prepare() throws IOException {
+    if (new ServerDirectory(layout, name).checkFormat().isPresent()) return;
     if (group.has(name)
         && isEmpty()
         && isReplicated()
@@ -152,6 +163,7 @@ public final class LostCatalog {
    */
   public Optional<Instant> replace() throws IOException, RefusedException {
     String attempted = "start %s from a copy of its data".formatted(name);
+    requireSupportedFormat();
     if (look().isEmpty())
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_EMPTY, "the files of %s still exist".formatted(name))
@@ -183,7 +195,8 @@ public final class LostCatalog {
    *
    * @param copy must be signed by a node; empty to begin an empty catalog
    */
-  public void beginWith(Optional<CatalogCopy> copy) throws IOException {
+  public void beginWith(Optional<CatalogCopy> copy) throws IOException, RefusedException {
+    requireSupportedFormat();
     Optional<Signed> nodes = Optional.empty();
     if (copy.isPresent() && copy.get().records().nodes().isPresent()) {
       NodeLists lists = new NodeLists(layout, group);
@@ -207,6 +220,11 @@ public final class LostCatalog {
       server.delete(CatalogCopy.FILE);
       server.sync();
     }
+  }
+
+  private void requireSupportedFormat() throws IOException, RefusedException {
+    Optional<Lost> unsupported = lookAtFiles().filter(Lost::hasUnsupportedFormat);
+    if (unsupported.isPresent()) throw new RefusedException(unsupported.get().why());
   }
 
   /** The catalog's user owns the server's directory, and could put a link there. */

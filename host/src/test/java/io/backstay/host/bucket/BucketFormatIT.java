@@ -4,8 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.bucket.Bucket;
+import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.host.group.Layout;
 import io.backstay.model.BucketAddress;
 import io.backstay.seam.Time;
 import io.backstay.transfer.Transfer;
@@ -13,24 +18,33 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A bucket that an earlier build wrote must stay readable (rules Q6, Q7). The recorded directory
- * has a full image and a diff of a volume whose 3 MiB are zero, except for the texts below.
+ * has a full image and a diff of a volume whose 3 MiB are zero, except for the texts below. To
+ * record it again, run this test with {@code -Dbackstay.record=bucket}.
  */
 class BucketFormatIT {
   private static final char[] PASSPHRASE = "walnut orbit candle fjord".toCharArray();
 
   @TempDir Path directory;
 
-  private Path recorded() throws Exception {
-    return Path.of(getClass().getResource("/recorded-bucket").toURI());
+  @BeforeAll
+  static void recordIfRequested(@TempDir Path group) throws Exception {
+    if ("bucket".equals(System.getProperty("backstay.record")))
+      BucketRecorder.record(recorded(), new Layout(group), PASSPHRASE);
+  }
+
+  private static Path recorded() {
+    return Path.of("src/test/resources/recorded-bucket").toAbsolutePath();
   }
 
   private LoneBucket open(char[] passphrase) throws Exception {
@@ -94,5 +108,20 @@ class BucketFormatIT {
   void aWrongPassphraseIsRefused() {
     assertThatThrownBy(() -> open("another one".toCharArray()))
         .hasMessageContaining("wrong passphrase");
+  }
+
+  @Test
+  void aBucketInAnOlderFormatIsNeitherReadNorTakenOver() throws Exception {
+    Path older = Path.of(getClass().getResource("/older-bucket").toURI());
+    assertThatThrownBy(() -> open(older, PASSPHRASE))
+        .hasMessageContaining("the recovery kit was written by another release");
+    try (ObjectStore store =
+        ObjectStore.at(BucketAddress.of(older.toString()), Optional.empty(), Time.system())) {
+      Bucket bucket = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+      assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ZERO))
+          .hasMessageContaining("in an older format");
+      assertThatThrownBy(bucket::requireMarker)
+          .hasMessageContaining("does not contain this group's copy");
+    }
   }
 }

@@ -1,0 +1,40 @@
+package io.backstay.model;
+
+import java.io.IOException;
+
+/**
+ * Data has the format of another release. It is not damaged, so it must not be repaired,
+ * quarantined or replaced.
+ */
+public final class UnsupportedFormatException extends IOException implements Explained {
+  private static final long serialVersionUID = 1L;
+
+  private final String subject;
+  private final String found;
+
+  /**
+   * @param subject names the data, for example by its path
+   */
+  public UnsupportedFormatException(String subject, int version, int supportedVersion) {
+    this(
+        subject,
+        "format version %d, but this release reads only version %d"
+            .formatted(version, supportedVersion));
+  }
+
+  public UnsupportedFormatException(String subject, String found) {
+    super(
+        "%s was written by another release of Backstay: %s. Nothing was changed. Use the release that wrote the file"
+            .formatted(subject, found));
+    this.subject = subject;
+    this.found = found;
+  }
+
+  @Override
+  public Refusal refusal() {
+    return Refusal.of(
+            RefusalCode.UNSUPPORTED, subject + " was written by another release of Backstay")
+        .found(found)
+        .next("use the release that wrote it; nothing was changed");
+  }
+}
