@@ -274,7 +274,7 @@ final class Replication {
       WdiffTransfer transfer, DiffSidecar sidecar, WdiffTransfer.File file, long upTo)
       throws RefusedException, IOException, InterruptedException {
     operation.checkpoint();
-    // Earlier releases could create merged diffs whose sidecar is too large for a message.
+    // The sidecar must fit into one message.
     if (sidecar.encode().length > FrameCodec.HEAD_BYTES_MAX * 3 / 4) return false;
     WdiffVerdict verdict = transfer.offer(sidecar, file);
     // The data may have been corrupted in transit, so retry once.

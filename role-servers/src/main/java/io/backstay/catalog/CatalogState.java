@@ -166,9 +166,7 @@ record CatalogState(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RunRegister> runs) {
     public Snapshot {
-
-      // Snapshots of format version 1 do not have this field.
-      ended = ended == null ? Map.of() : ended;
+      Objects.requireNonNull(ended, "ended");
       paths = paths == null ? List.of() : paths;
       grants = grants == null ? List.of() : grants;
       schedules = schedules == null ? List.of() : schedules;

@@ -44,9 +44,7 @@ final class LivingServers {
       hear(server, sign, address);
       return new Reply.Done();
     } catch (RefusedException e) {
-      return sign.seal() == null // Release 0.1.0 understands only this reply.
-          ? new Reply.Refused(e.refusal())
-          : new Reply.OtherLives(e.refusal(), newest.get(server).sign());
+      return new Reply.OtherLives(e.refusal(), newest.get(server).sign());
     }
   }
 

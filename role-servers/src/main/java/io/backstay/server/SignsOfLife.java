@@ -124,7 +124,7 @@ public final class SignsOfLife {
         && proof.equals(sealed(proof.count(), proof.process(), key));
   }
 
-  /** Ignores unrelated refusals, such as those from an earlier release. */
+  /** Ignores unrelated refusals. */
   private void tell(ServerRecord other, Command.SignOfLife sign, Queue<RefusedException> refusals) {
     try {
       if (servers.ask(other, sign) instanceof Reply.OtherLives lives

@@ -63,7 +63,7 @@ public record Ledger(
   public Ledger {
     entries = List.copyOf(entries);
     nonces = List.copyOf(nonces);
-    neverStarted = neverStarted == null ? List.of() : List.copyOf(neverStarted);
+    neverStarted = List.copyOf(neverStarted);
   }
 
   Optional<LedgerEntry> find(String operation) {

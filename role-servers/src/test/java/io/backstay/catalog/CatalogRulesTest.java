@@ -447,7 +447,7 @@ class CatalogRulesTest {
             records,
             List.of(),
             Map.of(),
-            null,
+            Map.of(),
             null,
             null,
             Optional.empty(),

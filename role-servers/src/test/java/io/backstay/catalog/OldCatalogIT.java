@@ -54,7 +54,7 @@ class OldCatalogIT {
             List.of(),
             List.of(),
             epochs,
-            null,
+            Map.of(),
             null,
             null,
             Optional.empty(),

@@ -2,7 +2,6 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.OldSidecars;
 import io.backstay.chain.Diff;
 import io.backstay.model.Heal;
 import io.backstay.model.OperationReport;
@@ -187,18 +186,6 @@ class HealingIT extends TwoArchives {
     delete(group.archive, IMAGE);
     assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed())
         .isPositive();
-    assertAllAreRight();
-  }
-
-  /** Rule G8: the previous checksum format remains usable. */
-  @Test
-  void anImageWithChecksumsOfVersion1IsHealed() throws Exception {
-    OldSidecars.downgrade(group.archive.disk.directory(VOLUME), name(SUMS));
-    for (String file : List.of(SUMS, SUMS + "-copy")) group.archive.disk.rot(file, 4096 + 130, 0);
-    delete(group.archive, IMAGE);
-
-    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
-
     assertAllAreRight();
   }
 

@@ -3,7 +3,6 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.OldSidecars;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -181,25 +180,6 @@ class PlainHashBackupIT {
     change(0, 4096);
     hash();
     assertPoints(group.archive, 0L, 1L, 2L, 3L, 4L, 5L);
-  }
-
-  /** Rule G8: the previous checksum format remains usable. */
-  @Test
-  void anImageWithVersion1ChecksumsSupportsCompareAndApply() throws Exception {
-    begin();
-    OldSidecars.downgrade(group.archive.disk.directory("/state/volumes/vol0"), "image-000000.sums");
-    change(2 * MIB + BLOCK, 4096);
-    put(3 * MIB, new byte[2 * MIB]);
-
-    long gid = hash();
-    assertPoints(group.archive, 0L, gid);
-    done(
-        group.archive,
-        "apply",
-        new Work.Apply(gid, Optional.of(TwinGroup.grant("apply", Long.toString(gid), "old"))));
-
-    assertPoints(group.archive, gid);
-    assertThat(hashed().bytesSent()).isZero();
   }
 
   /** The stored hashes of the image are enough (rule H4). */

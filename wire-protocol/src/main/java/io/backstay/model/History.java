@@ -38,7 +38,7 @@ public record History(String id, List<Fork> forks) {
   public History {
     if (id == null || !ID.matcher(id).matches())
       throw new IllegalArgumentException("'%s' is not a history id".formatted(id));
-    forks = forks == null ? List.of() : List.copyOf(forks);
+    forks = List.copyOf(forks);
   }
 
   /** The history of a new group. */

@@ -76,8 +76,6 @@ public enum RefusalCode {
   /** No archive receives this volume's log, so no snapshot would be restorable (rule M2). */
   NOT_PROTECTED(Advice.REFUSE, 4),
   NEWEST_POINT(Advice.REFUSE, 4),
-  /** Used by earlier releases. A restore now waits instead: see {@link #PATH_NOT_APPROVED}. */
-  OUTSIDE_ROOTS(Advice.REFUSE, 12),
   /** A run uses a path that no operator has permitted; the run waits for approval (rule U2). */
   PATH_NOT_APPROVED(Advice.RETRY, 12),
   NOT_AUTHORISED(Advice.REFUSE, 12),

@@ -41,7 +41,7 @@ public record Shipping(
     releaseOn = Objects.requireNonNullElse(releaseOn, ReleaseOn.PROXY);
     compression = Objects.requireNonNullElse(compression, Compression.DEFAULT);
     diffBytesPerSecondMax = Objects.requireNonNullElse(diffBytesPerSecondMax, 0L);
-    formerProxies = formerProxies == null ? List.of() : List.copyOf(formerProxies);
+    formerProxies = List.copyOf(formerProxies);
     List<String> all = Stream.concat(proxies.stream(), formerProxies.stream()).toList();
     for (String proxy : all) Names.require("server", proxy);
     if (all.stream().distinct().count() != all.size())

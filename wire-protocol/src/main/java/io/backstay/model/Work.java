@@ -117,13 +117,9 @@ public sealed interface Work {
    * destroys its diffs. The storage server keeps the volume's data unless its deletion was
    * requested.
    *
-   * @param deleteData whether to also delete the data file, if the storage server created it; null
-   *     (sent by earlier releases) means false
+   * @param deleteData whether to also delete the data file, if the storage server created it
    */
-  record ClearVolume(Optional<Signed> grant, Boolean deleteData) implements AtStorage, AtArchive {
-    public ClearVolume {
-      deleteData = deleteData != null && deleteData;
-    }
+  record ClearVolume(Optional<Signed> grant, boolean deleteData) implements AtStorage, AtArchive {
 
     /** Creates a request that keeps the data. */
     public ClearVolume(Optional<Signed> grant) {

@@ -241,7 +241,7 @@ public sealed interface Command {
    *
    * @param count increases with each heartbeat, so the clone that has run longer has the higher
    *     count
-   * @param process random id, new at each start of the sender; null if sent by release 0.1.0
+   * @param process random id, new at each start of the sender
    * @param seal authenticates count and process; creating or checking it requires the sender's key
    */
   record SignOfLife(long count, String process, String seal) implements Command {}

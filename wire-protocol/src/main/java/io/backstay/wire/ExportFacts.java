@@ -20,6 +20,6 @@ public record ExportFacts(
     Optional<String> trouble,
     List<String> clients) {
   public ExportFacts {
-    clients = clients == null ? List.of() : List.copyOf(clients);
+    clients = List.copyOf(clients);
   }
 }

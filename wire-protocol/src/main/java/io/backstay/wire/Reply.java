@@ -722,7 +722,7 @@ public sealed interface Reply {
 
       paths = paths == null ? List.of() : List.copyOf(paths);
       schedules = schedules == null ? List.of() : List.copyOf(schedules);
-      serverVersions = serverVersions == null ? Map.of() : Map.copyOf(serverVersions);
+      serverVersions = Map.copyOf(serverVersions);
     }
 
     public CatalogRecords(

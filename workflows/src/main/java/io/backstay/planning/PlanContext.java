@@ -32,7 +32,7 @@ public record PlanContext(ServerCalls calls, BooleanSupplier searchable, Time ti
   }
 
   Plan.Head head() {
-    return Plan.Head.now(searchable.getAsBoolean());
+    return new Plan.Head(searchable.getAsBoolean());
   }
 
   /** The record of a volume whose source the run needs. */

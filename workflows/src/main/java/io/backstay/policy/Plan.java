@@ -12,23 +12,12 @@ import java.util.Locale;
 
 /** The decisions for one run, recorded in its history (rule F1). */
 public interface Plan {
-  /** Incremented whenever the decision logic changes. */
-  int POLICY_VERSION = 2;
 
   /**
-   * @param policy {@link #POLICY_VERSION} of the worker that decided
    * @param searchable whether the search attributes are registered, so that a run may set them:
    *     setting an unregistered attribute would hang the run (rule F3)
    */
-  record Head(int policy, boolean searchable) {
-    public static Head now(boolean searchable) {
-      return new Head(POLICY_VERSION, searchable);
-    }
-
-    public Head {
-      if (policy < 1) throw new IllegalArgumentException("policy version below 1: " + policy);
-    }
-  }
+  record Head(boolean searchable) {}
 
   /**
    * A plan that a run keeps if it is started again (rule C1), because it could not be made a second

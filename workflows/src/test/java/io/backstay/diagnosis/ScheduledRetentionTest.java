@@ -36,7 +36,7 @@ class ScheduledRetentionTest {
       Optional.of(new RetentionPolicy(0, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneId.of("UTC")));
   private static final ScheduleRecord AUTOMATIC =
       RetentionSchedules.newAutomatic("a0", List.of(), NOW);
-  private static final RetentionFacts OF_OLDER_BUILD =
+  private static final RetentionFacts UNSCHEDULED =
       new RetentionFacts(POLICY, Optional.empty(), Optional.empty());
   private static final RetentionFacts DUE = dueFrom(NOW.minusSeconds(1));
 
@@ -95,7 +95,7 @@ class ScheduledRetentionTest {
             List.of(
                 facts("due", DUE),
                 facts("new", dueFrom(NOW.plusSeconds(1))),
-                facts("old", OF_OLDER_BUILD),
+                facts("old", UNSCHEDULED),
                 facts("none", RetentionFacts.NONE),
                 facts("own", DUE),
                 facts("cleared", DUE)));
@@ -137,8 +137,8 @@ class ScheduledRetentionTest {
   }
 
   @Test
-  void aPolicyFromAnOlderBuildIsAFindingThatOnlyAnOperatorResolves() {
-    Problem problem = findings(OF_OLDER_BUILD, known(AUTOMATIC)).getFirst();
+  void anUnscheduledPolicyIsAFindingThatOnlyAnOperatorResolves() {
+    Problem problem = findings(UNSCHEDULED, known(AUTOMATIC)).getFirst();
     assertThat(problem.remedy().command())
         .isEqualTo(
             "backstay retain set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
@@ -198,7 +198,7 @@ class ScheduledRetentionTest {
     assertThat(findings(DUE, known())).hasSize(1);
     assertThat(findings(DUE, known(AUTOMATIC))).isEmpty();
     assertThat(findings(DUE, Lateness.NONE)).isEmpty();
-    assertThat(findings(OF_OLDER_BUILD, known(paused("mine", "vol0")))).isEmpty();
+    assertThat(findings(UNSCHEDULED, known(paused("mine", "vol0")))).isEmpty();
     assertThat(findings(RetentionFacts.NONE, known())).isEmpty();
   }
 }

@@ -58,7 +58,7 @@ class RecoveryChoiceTest {
             Map.of(),
             NOW);
     return new RecoveryChoice(
-            Plan.Head.now(true), new VolumeDiagnosis(evidence, Site.UNKNOWN), false)
+            new Plan.Head(true), new VolumeDiagnosis(evidence, Site.UNKNOWN), false)
         .plan();
   }
 

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** Which servers a run uses; pure functions (rules F1, K6). */
 class PlansTest {
-  private static final Plan.Head HEAD = Plan.Head.now(true);
+  private static final Plan.Head HEAD = new Plan.Head(true);
   private static final ServerRecord S0 = server("s0", Role.STORAGE, "n0");
   private static final ServerRecord S1 = server("s1", Role.STORAGE, "n1");
   private static final ServerRecord A0 = server("a0", Role.ARCHIVE, "n0");

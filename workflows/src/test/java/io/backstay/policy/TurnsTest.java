@@ -26,7 +26,7 @@ class TurnsTest {
   }
 
   private ForEachPlan plan() {
-    return new ForEachPlan(Plan.Head.now(false), "*", "FullBackup", runs, null);
+    return new ForEachPlan(new Plan.Head(false), "*", "FullBackup", runs, null);
   }
 
   private Turns queued(int atOnce) {

@@ -68,7 +68,7 @@ public final class DirectRestore {
     Place to = Place.parse("target", input.to());
     RestorePlan plan =
         RestorePlan.choose(
-                Plan.Head.now(false),
+                new Plan.Head(false),
                 view,
                 record,
                 point.archive(),

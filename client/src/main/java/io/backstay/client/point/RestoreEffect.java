@@ -60,7 +60,7 @@ public record RestoreEffect(
     ChosenPoint chosen = where.chosen();
     RestorePlan plan =
         RestorePlan.choose(
-            Plan.Head.now(true),
+            new Plan.Head(true),
             servers.catalog(),
             record,
             where.archive(),

@@ -53,7 +53,7 @@ public record GroupFile(
     TemporalPlace temporal,
     List<ServerRecord> servers,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Set<String> removed,
-    Boolean test,
+    boolean test,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, WebAddress> consoles) {
   public static final int FORMAT = 2;
@@ -78,14 +78,13 @@ public record GroupFile(
       String uiUrl,
       String namespace,
       boolean embedded,
-      Boolean closed,
+      boolean closed,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> cluster,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
     public TemporalPlace {
       Objects.requireNonNull(address, "address");
       Objects.requireNonNull(uiUrl, "uiUrl");
       Objects.requireNonNull(namespace, "namespace");
-      closed = closed == null ? Boolean.valueOf(embedded) : closed;
       cluster = cluster == null ? Optional.empty() : cluster;
       payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
     }
@@ -149,7 +148,6 @@ public record GroupFile(
     Map<String, WebAddress> known = new TreeMap<>(consoles == null ? Map.of() : consoles);
     known.keySet().retainAll(servers.stream().map(ServerRecord::name).toList());
     consoles = Collections.unmodifiableMap(known);
-    test = test != null && test; // Earlier releases did not write this field.
     if (format != FORMAT) {
       throw new IllegalArgumentException(
           "group.json has format %d; this release supports format %d".formatted(format, FORMAT));

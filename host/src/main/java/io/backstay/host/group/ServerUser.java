@@ -124,7 +124,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
 
   /**
    * Lets the servers enter the directories that contain their files. Also tightens the permissions
-   * of the other files there; earlier releases relied on the directories being root-only.
+   * of the other files there, because the directories no longer protect them.
    */
   public void prepare() throws IOException {
     if (servers.isEmpty()) return;

@@ -110,10 +110,10 @@ public record ArchiveVolume(
     deletedPoints = deletedPoints == null ? Map.of() : Map.copyOf(deletedPoints);
     images = List.copyOf(images);
     holds = List.copyOf(holds);
-    sessions = sessions == null ? FollowedSessions.NONE : sessions;
+    Objects.requireNonNull(sessions, "sessions");
     Objects.requireNonNull(ledger, "ledger");
-    policies = policies == null ? PolicyHistory.in(ledger, retention) : policies;
-    checks = checks == null ? CheckResults.in(ledger) : checks;
+    Objects.requireNonNull(policies, "policies");
+    Objects.requireNonNull(checks, "checks");
     if ((state == State.CLEAR) != record.isEmpty()
         || (state == State.ARCHIVED) == images.isEmpty()) {
       throw new IllegalArgumentException(

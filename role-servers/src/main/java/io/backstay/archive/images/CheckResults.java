@@ -9,7 +9,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RestoreDrill;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.volume.Ledger;
 import io.backstay.volume.LedgerEntry;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -61,14 +60,6 @@ public record CheckResults(
     if (!isDoubt(ended)) return new CheckResults(next, proof.or(() -> proven));
     next.addFirst(ended);
     return new CheckResults(next.subList(0, Math.min(next.size(), DOUBTS_MAX)), Optional.empty());
-  }
-
-  /** Derives the results from the ledger, for metadata written by an older build. */
-  static CheckResults in(Ledger ledger) {
-    CheckResults results = NONE;
-    for (LedgerEntry entry : ledger.entries().reversed())
-      results = entry.work() instanceof Work.ClearVolume ? NONE : results.after(entry);
-    return results;
   }
 
   /** Whether the operation found damage. */

@@ -16,7 +16,7 @@ public record FollowedSessions(Optional<Session> current, List<Session> pending)
   public static final FollowedSessions NONE = new FollowedSessions(Optional.empty(), List.of());
 
   public FollowedSessions {
-    pending = pending == null ? List.of() : List.copyOf(pending);
+    pending = List.copyOf(pending);
   }
 
   /** The session with this number, if its diffs are accepted. */

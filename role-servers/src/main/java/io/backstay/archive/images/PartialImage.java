@@ -3,7 +3,6 @@ package io.backstay.archive.images;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.wire.Message;
 import java.time.Instant;
-import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -29,10 +28,7 @@ public record PartialImage(
     long storedBytes,
     Instant begun,
     Optional<Message.LogOrigin> origin,
-    Long olderBelow) {
-  public PartialImage {
-    olderBelow = Objects.requireNonNullElse(olderBelow, 0L);
-  }
+    long olderBelow) {
 
   /** The first pass, without any data yet. */
   public static PartialImage begin(long serial, Message.OpenImage open, Instant now) {

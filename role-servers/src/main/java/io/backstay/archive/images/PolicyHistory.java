@@ -1,15 +1,7 @@
 package io.backstay.archive.images;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.model.OperationReport.State;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.SharedRetention;
-import io.backstay.model.Signed;
-import io.backstay.model.Work;
-import io.backstay.volume.Ledger;
-import io.backstay.volume.LedgerEntry;
-import io.backstay.wire.Cbor;
-import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +21,7 @@ import java.util.Optional;
  * @param lastSet when an operator last set the volume's own policy. This acknowledges every rewrite
  *     before that time (rule U14)
  * @param automaticFrom when the automatic schedule starts applying the volume's own policy (rule
- *     G4). Empty for a policy stored by an older build, so that an upgrade removes no points
+ *     G4). Empty if the volume has no policy of its own
  * @param shared the shared policy of the last retention run; empty if the volume has its own
  * @param replaced newest first; may include expired entries
  */
@@ -114,40 +106,5 @@ public record PolicyHistory(
       next.add(new Replaced(Optional.empty(), until));
     }
     return next;
-  }
-
-  /**
-   * Derives the history from the ledger, for metadata written by an older build.
-   *
-   * @param own the volume's own current policy
-   */
-  static PolicyHistory in(Ledger ledger, Optional<RetentionPolicy> own) {
-    List<LedgerEntry> done =
-        ledger.entries().stream()
-            .filter(entry -> entry.state() == State.DONE)
-            .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
-            .toList();
-    boolean wasSet = done.stream().anyMatch(entry -> entry.work() instanceof Work.SetRetention);
-    Optional<RetentionPolicy> current = wasSet ? Optional.empty() : own;
-    PolicyHistory history = NONE;
-    for (LedgerEntry entry : done.reversed()) {
-      if (entry.work() instanceof Work.SetRetention set) {
-        history = history.set(current, set.policy(), entry.changed());
-        current = set.policy();
-      } else if (entry.work() instanceof Work.Retain retain && current.isEmpty()) {
-        Optional<RetentionPolicy> shared = retain.shared().flatMap(PolicyHistory::read);
-        if (shared.isPresent()) history = history.sharing(shared.get(), entry.changed());
-      }
-    }
-    return new PolicyHistory(history.lastSet, Optional.empty(), history.shared, history.replaced);
-  }
-
-  /** The signature is not checked: a remembered policy can only cause more points to be kept. */
-  private static Optional<RetentionPolicy> read(Signed signed) {
-    try {
-      return Optional.of(Cbor.read(signed.content().toArray(), SharedRetention.class).policy());
-    } catch (MalformedFrameException e) {
-      return Optional.empty();
-    }
   }
 }

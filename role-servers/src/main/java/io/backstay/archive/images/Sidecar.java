@@ -51,9 +51,6 @@ import java.util.zip.CRC32C;
  *
  * <p>The entries of holes are not written, so they take no space. A range is zero only if a valid
  * slot or entry says so: a lost, zeroed or misplaced page counts as damage and never as a hole.
- *
- * <p>Version 1, "BKSSUMS1", has no maps and an entry for every range. Such files can still be read
- * and updated.
  */
 public final class Sidecar implements Closeable {
   static final int HEADER_BYTES = 4096;
@@ -62,7 +59,6 @@ public final class Sidecar implements Closeable {
   public static final int ENTRIES_MAX = 128;
 
   private final Files files;
-  private final SidecarFormat format;
   private final long imageBytes;
   private final Guard lock = new Guard();
 
@@ -78,9 +74,8 @@ public final class Sidecar implements Closeable {
     }
   }
 
-  private Sidecar(Files files, SidecarFormat format, long imageBytes) {
+  private Sidecar(Files files, long imageBytes) {
     this.files = files;
-    this.format = format;
     this.imageBytes = imageBytes;
   }
 
@@ -128,12 +123,12 @@ public final class Sidecar implements Closeable {
 
   /** Size of the files of a new image. */
   static long sizeBytes(long imageBytes) {
-    return SidecarFormat.V2.fileBytes(imageBytes);
+    return SidecarFormat.fileBytes(imageBytes);
   }
 
   /** Writes the header. The files must already contain {@link #sizeBytes} zeroes. */
   static Sidecar format(Files files, long imageBytes) throws IOException {
-    Sidecar sidecar = new Sidecar(files, SidecarFormat.V2, imageBytes);
+    Sidecar sidecar = new Sidecar(files, imageBytes);
     sidecar.grow(imageBytes);
     return sidecar;
   }
@@ -145,19 +140,18 @@ public final class Sidecar implements Closeable {
    */
   static Sidecar open(Files files, long imageBytes, long grownBytes) throws IOException {
     ByteBuffer header = requireWhole(files.first(), imageBytes, grownBytes);
-    return new Sidecar(files, SidecarFormat.of(header.getLong(0)).orElseThrow(), header.getLong(8));
+    return new Sidecar(files, header.getLong(8));
   }
 
   /** Validates and returns the file's header. Entries are not checked. */
   static ByteBuffer requireWhole(BlockDevice device, long imageBytes, long grownBytes)
       throws IOException {
     ByteBuffer header = header(device);
-    Optional<SidecarFormat> format = SidecarFormat.of(header.getLong(0));
-    long expected = format.orElse(SidecarFormat.V1).fileBytes(imageBytes);
+    long expected = SidecarFormat.fileBytes(imageBytes);
     if (device.sizeBytes() < expected)
       throw new CorruptImageException(
           0, "%s has %d bytes, expected %d".formatted(device, device.sizeBytes(), expected));
-    if (format.isEmpty()
+    if (header.getLong(0) != SidecarFormat.MAGIC
         || header.getInt(24) != crc(header.slice(0, 24))
         || header.getLong(8) != imageBytes && header.getLong(8) != grownBytes
         || header.getInt(16) != ImageChunk.RANGE_BYTES
@@ -166,11 +160,7 @@ public final class Sidecar implements Closeable {
           0,
           "the header of %s is damaged: found magic %016x and image size %d; expected %016x and %d"
               .formatted(
-                  device,
-                  header.getLong(0),
-                  header.getLong(8),
-                  format.orElse(SidecarFormat.V2).magic,
-                  imageBytes));
+                  device, header.getLong(0), header.getLong(8), SidecarFormat.MAGIC, imageBytes));
     }
     return header;
   }
@@ -189,29 +179,14 @@ public final class Sidecar implements Closeable {
    * @param files must be at least as long as the header
    */
   static Sidecar beginHealing(Files files, long imageBytes) throws IOException {
-    Sidecar sidecar = new Sidecar(files, formatOfRemains(files, imageBytes), imageBytes);
+    Sidecar sidecar = new Sidecar(files, imageBytes);
     for (BlockDevice device : files.both()) {
       ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      device.write(0, header.putLong(0, sidecar.format.magic));
+      device.write(0, header.putLong(0, SidecarFormat.MAGIC));
       device.flush();
     }
     sidecar.makeRoom(imageBytes);
     return sidecar;
-  }
-
-  /**
-   * Guesses the format version of the surviving entries. A wrong guess loses the entries but cannot
-   * misread them, because an entry is valid only at its own position.
-   */
-  private static SidecarFormat formatOfRemains(Files files, long imageBytes) throws IOException {
-    for (BlockDevice device : files.both()) {
-      Optional<SidecarFormat> named = SidecarFormat.of(header(device).getLong(0));
-      if (named.isPresent()) return named.get();
-    }
-    long oldBytes = SidecarFormat.V1.fileBytes(imageBytes);
-    return files.both().stream().anyMatch(device -> device.sizeBytes() == oldBytes)
-        ? SidecarFormat.V1
-        : SidecarFormat.V2;
   }
 
   /** Call this once all entries are correct. The sidecar is durable when this returns. */
@@ -223,7 +198,7 @@ public final class Sidecar implements Closeable {
 
   /** Extends the files to hold the entries of a larger image. Durable after a flush. */
   public void makeRoom(long newImageBytes) throws IOException {
-    long fileBytes = format.fileBytes(newImageBytes);
+    long fileBytes = SidecarFormat.fileBytes(newImageBytes);
     for (BlockDevice device : files.both())
       if (device.remeasure() < fileBytes) device.extend(fileBytes);
   }
@@ -232,7 +207,7 @@ public final class Sidecar implements Closeable {
   public void grow(long newImageBytes) throws IOException {
     ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     header
-        .putLong(format.magic)
+        .putLong(SidecarFormat.MAGIC)
         .putLong(newImageBytes)
         .putInt(ImageChunk.RANGE_BYTES)
         .putInt(Payload.CHECKSUM_BLOCK);
@@ -250,17 +225,10 @@ public final class Sidecar implements Closeable {
     return blocks * Payload.CHECKSUM_BLOCK;
   }
 
-  boolean hasMaps() {
-    return format.hasMaps();
-  }
-
-  /** The hole map that covers this range. A version 1 sidecar always has an empty map. */
+  /** The hole map that covers this range. */
   HoleMap readMap(long range) throws IOException {
     long first = HoleMap.firstSlot(range);
-    return new HoleMap(
-        hasMaps()
-            ? read(format.mapPosition(range), first, Slots.IN_PAGE)
-            : new Slots(first, new byte[Slots.PAGE_BYTES]));
+    return new HoleMap(read(SidecarFormat.mapPosition(range), first, Slots.IN_PAGE));
   }
 
   /**
@@ -269,7 +237,7 @@ public final class Sidecar implements Closeable {
    * @param first must be the first range of a page
    */
   Slots readEntries(long first, long end) throws IOException {
-    return read(format.entryPosition(first), first, (int) (end - first));
+    return read(SidecarFormat.entryPosition(first), first, (int) (end - first));
   }
 
   /** Reads slots from the first file, falling back to the copy for damaged slots. */
@@ -315,10 +283,10 @@ public final class Sidecar implements Closeable {
 
   private List<Page> pages(long first) {
     List<Page> pages = new ArrayList<>();
-    if (hasMaps()) pages.add(page(format.mapPosition(first), HoleMap.firstSlot(first)));
+    pages.add(page(SidecarFormat.mapPosition(first), HoleMap.firstSlot(first)));
     long end = Math.min(first + ENTRIES_MAX, SidecarFormat.ranges(imageBytes));
     for (long range = first; range < end; range += Slots.IN_PAGE)
-      pages.add(page(format.entryPosition(range), range));
+      pages.add(page(SidecarFormat.entryPosition(range), range));
     return pages;
   }
 
@@ -353,11 +321,11 @@ public final class Sidecar implements Closeable {
   }
 
   void write(Slots entries) throws IOException {
-    write(format.entryPosition(entries.first()), entries.content());
+    write(SidecarFormat.entryPosition(entries.first()), entries.content());
   }
 
   void write(HoleMap map) throws IOException {
-    if (hasMaps()) write(format.mapPosition(map.first()), map.content());
+    write(SidecarFormat.mapPosition(map.first()), map.content());
   }
 
   private void write(long position, byte[] content) throws IOException {

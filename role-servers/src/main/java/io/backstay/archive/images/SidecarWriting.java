@@ -35,10 +35,6 @@ public final class SidecarWriting implements AutoCloseable {
 
   /** Records the ranges in {@code [first, end)} as holes. */
   public void putHoles(long first, long end) throws IOException {
-    if (!sidecar.hasMaps()) {
-      for (long range = first; range < end; range++) Sidecar.Entry.putZeroes(changed(range), range);
-      return;
-    }
     for (long from = first; from < end; ) {
       HoleMap map = mapOf(from);
       long to = Math.min(end, map.end());

@@ -3,18 +3,11 @@ package io.backstay.archive.images;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.images.PolicyHistory.Replaced;
-import io.backstay.model.OperationReport.State;
-import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Work;
-import io.backstay.volume.Ledger;
-import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -73,35 +66,5 @@ class PolicyHistoryTest {
     assertThat(volume.policies().waiting(day(7)))
         .hasSize(PolicyHistory.REPLACED_MAX)
         .contains(new Replaced(Optional.empty(), day(8)));
-  }
-
-  @Test
-  void metadataFromAnOlderBuildKeepsItsLedgerEntries() throws Exception {
-    List<LedgerEntry> entries = List.of(set(last(2), day(20)), set(last(100), day(0)));
-    ArchiveVolume volume =
-        NEW.keeping(last(2), day(20)).with(new Ledger(0, entries, List.of(), List.of()));
-    Map<?, ?> older = Cbor.read(Cbor.write(volume), Map.class);
-    assertThat(older.remove("policies")).isNotNull();
-    assertThat(Cbor.read(Cbor.write(older), ArchiveVolume.class).with(Ledger.EMPTY).policies())
-        .isEqualTo(
-            new PolicyHistory(
-                Optional.of(day(20)),
-                Optional.empty(),
-                Optional.empty(),
-                List.of(new Replaced(last(100), day(27)))));
-  }
-
-  private static LedgerEntry set(Optional<RetentionPolicy> policy, Instant at) {
-    return new LedgerEntry(
-        at + "/set",
-        new Work.SetRetention(policy, Optional.empty()),
-        0,
-        RequestingRun.NOBODY,
-        State.DONE,
-        LedgerEntry.Progress.NONE,
-        at,
-        at,
-        Optional.empty(),
-        Optional.empty());
   }
 }

@@ -15,7 +15,7 @@ import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SidecarTest {
   private static final String FILE = "image-000000.sums";
@@ -28,9 +28,6 @@ class SidecarTest {
   /** Ranges 1 and 2 are holes. */
   private static final byte[] GOLDEN_MAP = hex("00000000458bb00b06" + "00".repeat(119));
 
-  private static final byte[] GOLDEN_OLD_HEADER =
-      hex("424b5353554d5331 0010200000000000 00001000 00000100 66457441".replace(" ", ""));
-
   /** Range 0: blocks 0 and 2 have data. */
   private static final byte[] GOLDEN_ENTRY =
       hex(
@@ -38,11 +35,6 @@ class SidecarTest {
               + "00".repeat(13 * 4)
               + "000102030405060708090a0b0c0d0e0f"
               + "00".repeat(40));
-
-  /** Ranges 1 and 2 in version 1: both are zero, but their entries differ. */
-  private static final byte[] GOLDEN_ZEROES_1 = hex("00000000e799d49e" + "00".repeat(120));
-
-  private static final byte[] GOLDEN_ZEROES_2 = hex("00000000284f4c31" + "00".repeat(120));
 
   private final Directory directory = new MemoryDisk().directory("/volume");
 
@@ -123,47 +115,10 @@ class SidecarTest {
     assertWhole();
   }
 
-  @Test
-  void version1IsStillRead() throws IOException {
-    write();
-    OldSidecars.downgrade(directory, FILE);
-
-    try (BlockDevice device = directory.openDevice(FILE)) {
-      assertThat(device.sizeBytes()).isEqualTo(8192);
-      assertThat(bytes(device, 0, 28)).isEqualTo(GOLDEN_OLD_HEADER);
-      assertThat(bytes(device, 4096, 128)).isEqualTo(GOLDEN_ENTRY);
-      assertThat(bytes(device, 4096 + 128, 128)).isEqualTo(GOLDEN_ZEROES_1);
-      assertThat(bytes(device, 4096 + 256, 128)).isEqualTo(GOLDEN_ZEROES_2);
-    }
-    assertWhole();
-  }
-
-  @Test
-  void version1IsUpdatedInItsOwnFormat() throws IOException {
-    write();
-    OldSidecars.downgrade(directory, FILE);
-    byte[] before = directory.read(FILE);
-
-    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES, IMAGE_BYTES)) {
-      try (SidecarWriting entries = new SidecarWriting(sidecar)) {
-        entries.put(1, new ImageChunk(0, ImageChunk.RANGE_BYTES, 1, HASH), new int[] {7});
-      }
-      assertThat(entry(1).checksums()).containsExactly(7);
-      try (SidecarWriting entries = new SidecarWriting(sidecar)) {
-        entries.putHoles(1, 3);
-      }
-      sidecar.grow(IMAGE_BYTES);
-    }
-
-    assertThat(directory.read(FILE)).isEqualTo(before);
-  }
-
   @ParameterizedTest
-  @CsvSource({"1, false", "1, true", "2, false", "2, true"})
-  void anInterruptedHealKeepsTheRemainingEntries(int version, boolean isHeaderLost)
-      throws IOException {
+  @ValueSource(booleans = {false, true})
+  void anInterruptedHealKeepsTheRemainingEntries(boolean isHeaderLost) throws IOException {
     write();
-    if (version == 1) OldSidecars.downgrade(directory, FILE);
     if (isHeaderLost) zeroPageOfBoth(0);
 
     Sidecar.beginHealing(files(false), IMAGE_BYTES).close();

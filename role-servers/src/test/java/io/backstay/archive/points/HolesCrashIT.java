@@ -4,7 +4,6 @@ import static io.backstay.archive.points.HistoryGround.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.WrittenHistory;
-import io.backstay.archive.images.OldSidecars;
 import io.backstay.model.OperationReport.State;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -14,9 +13,8 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Rules G8 and X9: an apply turns data into holes, fills a hole and enlarges the image, and the
@@ -28,14 +26,13 @@ class HolesCrashIT {
   /** Sectors in a range. */
   private static final int RANGE = 2048;
 
-  @ParameterizedTest
-  @ValueSource(ints = {1, 2})
-  void everyListedPointStaysCorrect(int version) throws Exception {
-    long operations = live(version, Long.MAX_VALUE);
-    for (long at = 1; at <= operations; at++) live(version, at);
+  @Test
+  void everyListedPointStaysCorrect() throws Exception {
+    long operations = live(Long.MAX_VALUE);
+    for (long at = 1; at <= operations; at++) live(at);
   }
 
-  private static long live(int version, long crashAt) throws Exception {
+  private static long live(long crashAt) throws Exception {
     Random random = new Random(crashAt);
     WrittenHistory history = new WrittenHistory(random, 3 * RANGE + 8, 1, 0);
     for (int range : List.of(0, 1, 3)) history.write(range * RANGE, 8, Kind.NORMAL);
@@ -49,8 +46,6 @@ class HolesCrashIT {
     ground.start();
     ground.add(7L * RANGE * 512);
     ground.takeImage(history, 1, 1, random);
-    if (version == 1)
-      OldSidecars.downgrade(ground.store.directory(HistoryGround.VOLUME), "image-000000.sums");
     ground.send(changes);
 
     AtomicLong operations = ground.crashAt(crashAt, Optional.of(random));

@@ -36,7 +36,6 @@ final class Operators {
           RefusalCode.VERSION_CONFLICT,
           RefusalCode.BAD_INPUT,
           RefusalCode.GRANT_REQUIRED,
-          RefusalCode.OUTSIDE_ROOTS,
           RefusalCode.TARGET_CHANGED,
           RefusalCode.NOT_EMPTY,
           RefusalCode.TOO_SMALL,

@@ -85,7 +85,7 @@ public final class RunNotes implements RunHandlers {
 
   void planned(Plan chosen) {
     plan = chosen.words();
-    done.add("planned (policy %d)".formatted(chosen.head().policy()));
+    done.add("planned");
     show();
   }
 

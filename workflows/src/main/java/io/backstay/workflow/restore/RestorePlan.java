@@ -20,7 +20,7 @@ import java.util.Optional;
  *
  * @param receiver the storage server that writes the target; empty if the archive writes the target
  *     directly
- * @param gap present if a time was requested; absent in plans of policy version 1
+ * @param gap present if a time was requested
  * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
  * @param away the primary archive, if it is unreachable and may have a later point
  */

@@ -44,7 +44,7 @@ public interface ClearVolumeWorkflow {
 
     /** The work that each server performs. */
     public Work.ClearVolume work() {
-      return new Work.ClearVolume(Optional.empty(), deleteData);
+      return new Work.ClearVolume(Optional.empty(), Boolean.TRUE.equals(deleteData));
     }
 
     @Override

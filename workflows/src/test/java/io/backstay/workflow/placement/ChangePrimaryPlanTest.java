@@ -63,7 +63,7 @@ class ChangePrimaryPlanTest {
             0,
             Point.Proof.FROZEN);
     return ChangePrimaryPlan.choose(
-        new Plan.Head(1, false),
+        new Plan.Head(false),
         RECORD,
         "a1",
         Map.of("s0", facts(Optional.empty(), log), "a1", facts(Optional.of(point), null)),

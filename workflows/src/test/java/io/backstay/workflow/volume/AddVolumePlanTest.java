@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 
 /** Which servers get a new volume, and which delete a removed one; pure functions (rule F1). */
 class AddVolumePlanTest {
-  private static final Plan.Head HEAD = Plan.Head.now(true);
+  private static final Plan.Head HEAD = new Plan.Head(true);
   private static final ServerRecord S0 = server("s0", Role.STORAGE, "n0");
   private static final ServerRecord S1 = server("s1", Role.STORAGE, "n1");
   private static final ServerRecord P0 = server("p0", Role.PROXY, "n0");

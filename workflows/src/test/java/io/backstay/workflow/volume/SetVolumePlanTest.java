@@ -84,7 +84,7 @@ class SetVolumePlanTest {
             Optional.empty(),
             Optional.empty(),
             Optional.empty());
-    return SetVolumePlan.choose(Plan.Head.now(true), group(), record, wanted, at(1));
+    return SetVolumePlan.choose(new Plan.Head(true), group(), record, wanted, at(1));
   }
 
   private static Shipping shipping(SetVolumePlan plan) {
@@ -105,7 +105,7 @@ class SetVolumePlanTest {
     assertThat(shipping(back).formerProxies()).containsExactly("p1");
     assertThat(back.record().version()).isEqualTo(4);
     assertThat(
-            ClearVolumePlan.choose(Plan.Head.now(true), back.record(), Set.of(), List.of())
+            ClearVolumePlan.choose(new Plan.Head(true), back.record(), Set.of(), List.of())
                 .servers())
         .containsExactly("p0", "p2", "p1");
   }
@@ -136,7 +136,7 @@ class SetVolumePlanTest {
             Optional.empty(),
             Optional.empty());
     assertThatThrownBy(() ->
-            SetVolumePlan.choose(Plan.Head.now(true), group(), RECORD, nothing, Optional.empty()))
+            SetVolumePlan.choose(new Plan.Head(true), group(), RECORD, nothing, Optional.empty()))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("the volume was not fully added");
   }
@@ -164,7 +164,7 @@ class SetVolumePlanTest {
             ? DeviceFacts.absent("/dev/y")
             : new DeviceFacts("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
     return SetVolumePlan.chooseDevice(
-        Plan.Head.now(true),
+        new Plan.Head(true),
         record,
         "s0",
         new Reply.DeviceFound(facts, found, Optional.empty()),
