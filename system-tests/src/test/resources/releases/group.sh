@@ -66,6 +66,7 @@ prove() {
   rm backstay/group/configs/a0.json # from the recovery kit
   backstay up
   backstay schedule pause nightly # at 02:30, its backup would collide with the one below
+  backstay schedule pause retain-a0 # runs daily at the time of the recording
   while read -r sum point; do
     # shellcheck disable=SC2086 # words
     backstay restore $point --to /var/lib/restored.img
