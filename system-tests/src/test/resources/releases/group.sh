@@ -66,6 +66,7 @@ prove() {
   rm backstay/group/configs/a0.json # from the recovery kit
   backstay up
   backstay schedule pause nightly # at 02:30, its backup would collide with the one below
+  backstay schedule pause retain-a0 # runs daily at the time of the recording
   while read -r sum point; do
     # shellcheck disable=SC2086 # words
     backstay restore $point --to /var/lib/restored.img
@@ -75,8 +76,7 @@ prove() {
   backstay volume set vol0 --device /var/lib/disk.img # unpacked, so another file
   backstay backup hash vol0
   backstay host upgrade --finish
-  [[ $(backstay -o json doctor || true) == *'"retention-unscheduled"'* ]]
-  backstay retain set log0 --keep-last 10 --keep-daily 7 # as doctor advises
+  [[ $(backstay -o json doctor || true) != *'"retention-unscheduled"'* ]] # the policy kept its schedule
   local tries=0
   until backstay doctor; do ((++tries < 60)); done
 }
