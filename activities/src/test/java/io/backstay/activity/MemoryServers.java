@@ -5,6 +5,7 @@ import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
 import io.backstay.seam.Time;
 import io.backstay.wire.*;
+import io.backstay.wire.ReplyLogFactsBuilder;
 import io.backstay.wire.ScrubFacts;
 import java.time.Duration;
 import java.time.Instant;
@@ -163,6 +164,12 @@ public final class MemoryServers implements Servers {
     Point end = server("a0").addPoint(volume);
     server("a0").points.lose(volume);
     releaseLog(volume, end.gid());
+  }
+
+  /** Other programs could write to the volume's disk until this time. */
+  public synchronized void exposeDisk(String volume, Instant until) {
+    var log = logFacts(1, Optional.empty(), Optional.of(0L), Optional.empty(), null);
+    log(volume, ReplyLogFactsBuilder.builder(log).exposedUntil(Optional.of(until)).build());
   }
 
   /** Starts a later session of the log at this gid. */

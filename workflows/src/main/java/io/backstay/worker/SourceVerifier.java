@@ -99,12 +99,11 @@ final class SourceVerifier {
 
   private static Optional<Attempt> attempt(Reply.VolumeFacts source, Reply.VolumeFacts copy) {
     if (!source.running().isEmpty()) return Optional.empty();
-    Class<?> run =
+    String run =
         copy.trouble(ReportedProblem.Kind.DIFFERS).isPresent()
-            ? HashBackupWorkflow.class
-            : VerifySourceWorkflow.class;
+            ? HashBackupWorkflow.TYPE
+            : VerifySourceWorkflow.TYPE;
     return UnverifiedSource.unverifiedSince(source, copy)
-        .map(
-            since -> new Attempt(since, source.log().orElseThrow().session(), run.getSimpleName()));
+        .map(since -> new Attempt(since, source.log().orElseThrow().session(), run));
   }
 }

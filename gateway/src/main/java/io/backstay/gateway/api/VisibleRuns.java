@@ -26,8 +26,8 @@ record VisibleRuns(Pass pass, Set<String> all) {
    */
   boolean covers(String workflowType, Optional<String> volumes) {
     // These runs name a cluster or an archive instead of a volume.
-    if (Stream.of(RecoverRaftWorkflow.class, ChangeDiskWorkflow.class, CheckObjectsWorkflow.class)
-        .anyMatch(type -> type.getSimpleName().equals(workflowType))) return false;
+    if (Set.of(RecoverRaftWorkflow.TYPE, ChangeDiskWorkflow.TYPE, CheckObjectsWorkflow.TYPE)
+        .contains(workflowType)) return false;
     return volumes.isPresent()
         && Stream.of(volumes.get().split(",", -1))
             .allMatch(name -> all.contains(name) && pass.covers(name));

@@ -8,20 +8,30 @@ import io.backstay.wire.Cbor;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class OtherVolumesTest {
+  private final Pass pass =
+      new Pass(
+          "0".repeat(16),
+          "bob",
+          Pass.Use.LINK,
+          "bob-*",
+          Instant.EPOCH,
+          Map.of(Pass.Right.SEE, Instant.EPOCH));
+
+  @Test
+  void aRunForAnArchiveIsHiddenEvenIfAVolumeHasTheSameName() {
+    var runs = new VisibleRuns(pass, Set.of("bob-1"));
+
+    assertThat(runs.covers("FullBackup", Optional.of("bob-1"))).isTrue();
+    assertThat(runs.covers("ChangeDisk", Optional.of("bob-1"))).isFalse();
+  }
+
   @Test
   void aFindingDoesNotNameTheVolumesOutsideAPass() {
-    Pass pass =
-        new Pass(
-            "0".repeat(16),
-            "bob",
-            Pass.Use.LINK,
-            "bob-*",
-            Instant.EPOCH,
-            Map.of(Pass.Right.SEE, Instant.EPOCH));
     Map<String, Object> finding =
         Map.of("server", "a0", "evidence", List.of("bob-1 waits for payroll"));
 
