@@ -5,7 +5,6 @@ import io.backstay.dqlite.Configuration;
 import io.backstay.dqlite.CopyReader;
 import io.backstay.dqlite.Newest;
 import io.backstay.dqlite.NodeCopy;
-import io.backstay.dqlite.NodeHome;
 import io.backstay.dqlite.NodeRole;
 import io.backstay.dqlite.Position;
 import io.backstay.dqlite.Recovery;
@@ -16,6 +15,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.DqliteFile;
 import io.backstay.wire.DqlitePlace;
 import io.backstay.wire.Reply;
 import io.temporal.failure.ApplicationFailure;
@@ -84,7 +84,7 @@ record DqliteClusters(ServerCalls calls, Runnable beat) {
   private Reply.DqliteFound copy(DqlitePlace place, Path copy) throws IOException {
     Reply.DqliteFound found =
         ask(place.server(), new DqliteCommand.FindDqlite(place.path()), Reply.DqliteFound.class);
-    for (NodeHome.StoredFile file : found.files()) {
+    for (DqliteFile file : found.files()) {
       try (var out = Files.newOutputStream(copy.resolve(file.name()))) {
         long offset = 0;
         while (offset < file.sizeBytes()) {

@@ -2,6 +2,7 @@ package io.backstay.dqlite;
 
 import io.backstay.dqlite.Damage.Kind;
 import io.backstay.dqlite.Segment.End;
+import io.backstay.wire.DqliteFile;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -24,19 +25,8 @@ import java.util.stream.Stream;
 
 /** Reads the directory of a stopped node, or a copy of it. Changes nothing. */
 public final class CopyReader {
-  static final String INFO = "info.yaml";
-  static final String CLUSTER = "cluster.yaml";
-  static final List<String> METADATA = List.of("metadata1", "metadata2");
-  static final Pattern SNAPSHOT = Pattern.compile("snapshot-(\\d+)-(\\d+)-(\\d+)(?:\\.meta)?");
-  static final Pattern OPEN = Pattern.compile("open-(\\d+)");
-
-  static final Pattern CLOSED = Pattern.compile("(\\d{16,20})-(\\d{16,20})");
-
-  /** File name prefix for segments that the node could not read at startup. */
-  static final String QUARANTINE_PREFIX = "corrupt-";
-
   private static final Pattern QUARANTINED =
-      Pattern.compile(QUARANTINE_PREFIX + "(\\d{1,19})-(.*)");
+      Pattern.compile(DqliteFile.QUARANTINE_PREFIX + "(\\d{1,19})-(.*)");
 
   /** Files quarantined during the same startup have timestamps at most this far apart. */
   private static final long ONE_START_NANOS = 10_000_000_000L;
@@ -54,14 +44,6 @@ public final class CopyReader {
 
   private CopyReader(Path directory) {
     this.directory = directory;
-  }
-
-  /** Whether the file belongs to the database node rather than to the embedding program. */
-  static boolean reads(String name) {
-    return List.of(INFO, CLUSTER).contains(name)
-        || METADATA.contains(name)
-        || name.startsWith(QUARANTINE_PREFIX)
-        || Stream.of(SNAPSHOT, OPEN, CLOSED).anyMatch(pattern -> pattern.matcher(name).matches());
   }
 
   /**
@@ -98,7 +80,7 @@ public final class CopyReader {
 
   private long term(List<String> names) throws IOException {
     Metadata newest = new Metadata(0, 0, 0);
-    for (String name : METADATA) {
+    for (String name : DqliteFile.METADATA) {
       if (!names.contains(name)) continue;
       try {
         Metadata read = Metadata.read(Files.readAllBytes(directory.resolve(name)));
@@ -111,14 +93,15 @@ public final class CopyReader {
   }
 
   private Optional<ClusterMember> node(List<String> names) throws IOException {
-    if (!names.contains(INFO)) return Optional.empty();
+    if (!names.contains(DqliteFile.INFO)) return Optional.empty();
     try {
-      String yaml = Files.readString(directory.resolve(INFO), StandardCharsets.UTF_8);
+      String yaml = Files.readString(directory.resolve(DqliteFile.INFO), StandardCharsets.UTF_8);
       List<ClusterMember> read = MembersFile.read(yaml);
       if (read.size() == 1) return Optional.of(read.getFirst());
-      damage(Kind.IDENTITY_UNCLEAR, INFO, "it lists %d nodes instead of one", read.size());
+      damage(
+          Kind.IDENTITY_UNCLEAR, DqliteFile.INFO, "it lists %d nodes instead of one", read.size());
     } catch (DamagedFileException | CharacterCodingException e) {
-      damage(Kind.IDENTITY_UNCLEAR, INFO, "%s", e.getMessage());
+      damage(Kind.IDENTITY_UNCLEAR, DqliteFile.INFO, "%s", e.getMessage());
     }
     return Optional.empty();
   }
@@ -126,7 +109,7 @@ public final class CopyReader {
   private List<RaftSnapshot> snapshots(List<String> names) throws IOException {
     List<RaftSnapshot> usable = new ArrayList<>();
     Set<String> seen = new HashSet<>();
-    for (MatchResult name : matches(names, SNAPSHOT)) {
+    for (MatchResult name : matches(names, DqliteFile.SNAPSHOT)) {
       String file = name.group().replace(RaftSnapshot.META, "");
       if (!seen.add(file)) continue;
       try {
@@ -147,7 +130,7 @@ public final class CopyReader {
   }
 
   private void closedSegments(List<String> names) throws IOException {
-    List<MatchResult> closed = matches(names, CLOSED);
+    List<MatchResult> closed = matches(names, DqliteFile.CLOSED);
     closed.sort(Comparator.comparingLong(name -> number(name, 1)));
     for (MatchResult name : closed) {
       long first = number(name, 1);
@@ -175,7 +158,7 @@ public final class CopyReader {
   }
 
   private void openSegments(List<String> names, long before) throws IOException {
-    List<MatchResult> open = matches(names, OPEN);
+    List<MatchResult> open = matches(names, DqliteFile.OPEN);
     open.sort(Comparator.comparingLong(name -> number(name, 1)));
     long last = before;
     boolean isPositionKnown = true;
@@ -236,7 +219,7 @@ public final class CopyReader {
     boolean isWhole = true;
     for (MatchResult name : files) {
       Path file = directory.resolve(name.group());
-      Matcher closed = CLOSED.matcher(name.group(2));
+      Matcher closed = DqliteFile.CLOSED.matcher(name.group(2));
       if (closed.matches()) {
         entries.addAll(
             Segment.salvage(file, number(closed, 1), OptionalLong.of(number(closed, 2))));

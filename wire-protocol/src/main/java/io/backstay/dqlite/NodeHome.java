@@ -3,6 +3,7 @@ package io.backstay.dqlite;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.DqliteFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -70,13 +71,6 @@ public final class NodeHome {
   public interface Users {
     /** The process that is writing to the file, such as "process 4711 (lxd)". */
     Optional<String> of(Path file) throws IOException;
-  }
-
-  /** A file that a recovery reads and then writes back under the same name. */
-  public record StoredFile(String name, long sizeBytes) {
-    public StoredFile {
-      checked(name);
-    }
   }
 
   private NodeHome(Path home, Users users) {
@@ -174,11 +168,11 @@ public final class NodeHome {
   }
 
   /** The files that a recovery reads, sorted by name. */
-  public List<StoredFile> files() throws IOException {
-    List<StoredFile> files = new ArrayList<>();
+  public List<DqliteFile> files() throws IOException {
+    List<DqliteFile> files = new ArrayList<>();
     for (Path file : all(home)) {
       String name = file.getFileName().toString();
-      if (CopyReader.reads(name)) files.add(new StoredFile(name, Files.size(file)));
+      if (DqliteFile.isNodeFile(name)) files.add(new DqliteFile(name, Files.size(file)));
     }
     return files;
   }
@@ -207,7 +201,9 @@ public final class NodeHome {
   public byte[] read(String file, long offset, int bytesMax) throws IOException {
     try (FileChannel in =
         FileChannel.open(
-            home.resolve(checked(file)), StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)) {
+            home.resolve(DqliteFile.checkName(file)),
+            StandardOpenOption.READ,
+            LinkOption.NOFOLLOW_LINKS)) {
       ByteBuffer part =
           ByteBuffer.allocate((int) Math.max(0, Math.min(bytesMax, in.size() - offset)));
       while (part.hasRemaining() && in.read(part, offset + part.position()) >= 0) {}
@@ -218,18 +214,13 @@ public final class NodeHome {
     }
   }
 
-  private static String checked(String file) {
-    if (file.indexOf('/') < 0 && CopyReader.reads(file)) return file;
-    throw new IllegalArgumentException("'%s' is not a dqlite node file".formatted(file));
-  }
-
   /**
    * Writes a part of a file to the new directory. The first part replaces an existing file. {@link
    * #setAside} makes the files durable.
    */
   public void write(String run, String file, long offset, byte[] part)
       throws IOException, RefusedException {
-    String name = checked(file);
+    String name = DqliteFile.checkName(file);
     // The step is not approved yet, so require a real node directory next to the new one (rule U2).
     boolean isNode = Files.isDirectory(home) && !files().isEmpty();
     if (!isNode && !Files.exists(old(run))) throw missing(home);

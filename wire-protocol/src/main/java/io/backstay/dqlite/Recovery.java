@@ -1,5 +1,6 @@
 package io.backstay.dqlite;
 
+import io.backstay.wire.DqliteFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -101,9 +102,9 @@ public final class Recovery {
         copy(file, directory.resolve(file.getFileName()));
     }
     writeLog(directory);
-    write(directory, CopyReader.METADATA.getFirst(), Metadata.atTerm(end.term()).encoded());
-    write(directory, CopyReader.CLUSTER, bytes(MembersFile.list(configuration.members())));
-    write(directory, CopyReader.INFO, bytes(MembersFile.one(member)));
+    write(directory, DqliteFile.METADATA.getFirst(), Metadata.atTerm(end.term()).encoded());
+    write(directory, DqliteFile.CLUSTER, bytes(MembersFile.list(configuration.members())));
+    write(directory, DqliteFile.INFO, bytes(MembersFile.one(member)));
     List<String> others =
         own.isPresent() ? copyOthers(own.get().directory(), directory) : List.of();
     sync(directory);
@@ -165,7 +166,7 @@ public final class Recovery {
 
   /** Whether a file belongs to the old data, and must not be copied to the new directory. */
   static boolean isOfNode(String name) {
-    return NOT_COPIED.contains(name) || name.startsWith("tmp-") || CopyReader.reads(name);
+    return NOT_COPIED.contains(name) || name.startsWith("tmp-") || DqliteFile.isNodeFile(name);
   }
 
   /** Verifies the new directory by reading it back. A node cannot start from an incomplete one. */

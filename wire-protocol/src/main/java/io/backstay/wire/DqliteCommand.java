@@ -7,8 +7,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The steps that each host performs to recover a dqlite cluster (rule P22): see {@link
- * io.backstay.dqlite.NodeHome}. Paths are absolute. All commands are idempotent.
+ * The steps that each host performs to recover a dqlite cluster (rule P22): see {@code NodeHome}.
+ * Paths are absolute. All commands are idempotent.
  */
 public sealed interface DqliteCommand extends Command.ForDqlite {
   /** Maximum number of file bytes that one command transfers. */

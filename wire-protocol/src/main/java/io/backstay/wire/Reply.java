@@ -1,7 +1,6 @@
 package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.dqlite.NodeHome;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
@@ -842,7 +841,7 @@ public sealed interface Reply {
    * @param path the directory's real path, with links resolved
    * @param state a value that changes whenever the node writes
    */
-  record DqliteFound(String path, String state, List<NodeHome.StoredFile> files) implements Reply {
+  record DqliteFound(String path, String state, List<DqliteFile> files) implements Reply {
     public DqliteFound {
       files = List.copyOf(files);
     }

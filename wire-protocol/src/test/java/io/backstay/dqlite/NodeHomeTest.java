@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.RefusedException;
+import io.backstay.wire.DqliteFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +34,7 @@ class NodeHomeTest {
     Path ready = directory.resolve("ready");
     Path made = Recovery.write(newest, newest.configuration(), ready).getFirst().directory();
     for (String name : made.toFile().list()) {
-      if (!CopyReader.reads(name)) continue;
+      if (!DqliteFile.isNodeFile(name)) continue;
       byte[] content = Files.readAllBytes(made.resolve(name));
       for (int at = 0; at < content.length; at += 100) {
         byte[] part = new byte[Math.min(100, content.length - at)];
@@ -103,7 +104,7 @@ class NodeHomeTest {
   @Test
   void noFileEscapesTheDirectoryRuleU9() {
     for (String name : List.of("../open-1", "/etc/cron.d/open-1", "passwd"))
-      assertThatThrownBy(() -> new NodeHome.StoredFile(name, 1))
+      assertThatThrownBy(() -> new DqliteFile(name, 1))
           .isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -182,7 +183,7 @@ class NodeHomeTest {
     for (String name : List.of("cluster.key", "../node1/metadata1", "corrupt-/../../x"))
       assertThatThrownBy(() -> home.read(name, 0, 10)).isInstanceOf(IllegalArgumentException.class);
     assertThat(home.files())
-        .extracting(NodeHome.StoredFile::name)
+        .extracting(DqliteFile::name)
         .containsExactly("0000000000000001-0000000000000009", "info.yaml", "metadata1");
   }
 }
