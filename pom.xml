@@ -20,6 +20,7 @@
   <modules>
     <module>wire-protocol</module>
     <module>native</module>
+    <module>dqlite</module>
     <module>role-servers</module>
     <module>activities</module>
     <module>workflows</module>
@@ -114,6 +115,11 @@
       <dependency>
         <groupId>io.backstay</groupId>
         <artifactId>backstay-wire-protocol</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-dqlite</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -25,6 +25,10 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
+      <artifactId>backstay-dqlite</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
       <artifactId>backstay-role-servers</artifactId>
     </dependency>
     <dependency>

@@ -24,6 +24,10 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
+      <artifactId>backstay-dqlite</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
       <artifactId>backstay-native</artifactId>
     </dependency>
     <dependency>

@@ -27,6 +27,10 @@
       <artifactId>backstay-wire-protocol</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-dqlite</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.temporal</groupId>
       <artifactId>temporal-sdk</artifactId>
     </dependency>

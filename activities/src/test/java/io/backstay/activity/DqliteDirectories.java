@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 public record DqliteDirectories(Path parent) {
   private static final Path MODEL =
       Path.of(System.getProperty("backstay.root", ".."))
-          .resolve("wire-protocol/src/test/resources/dqlite/node1");
+          .resolve("dqlite/src/test/resources/dqlite/node1");
 
   /** Creates new directories. */
   public static DqliteDirectories in(Path parent) {

@@ -1,5 +1,6 @@
 package io.backstay.activity;
 
+import io.backstay.dqlite.DqliteHomes;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.PoolWork;

@@ -24,6 +24,7 @@ final class House {
       List.of(
           "wire-protocol",
           "native",
+          "dqlite",
           "role-servers",
           "activities",
           "workflows",

@@ -75,7 +75,7 @@ class MessagesIT {
               .getCompilationUnit()
               .getSourceFile()
               .getName()
-              .matches(".*/(role-servers|wire-protocol)/src/.*");
+              .matches(".*/(dqlite|role-servers|wire-protocol)/src/.*");
       return FOR_DEVELOPERS.contains(type) || isInternal && type.equals("IllegalArgumentException")
           ? null
           : super.visitNewClass(tree, nothing);

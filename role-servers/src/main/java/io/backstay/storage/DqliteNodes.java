@@ -1,6 +1,7 @@
 package io.backstay.storage;
 
 import io.backstay.device.OtherWriters;
+import io.backstay.dqlite.DqliteHomes;
 import io.backstay.dqlite.NodeHome;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -9,7 +10,6 @@ import io.backstay.server.GrantCheck;
 import io.backstay.server.PathRefusal;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.DqliteExchange;
-import io.backstay.wire.DqliteHomes;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RaftCommandsIT {
   private static final String COPY =
       Path.of(System.getProperty("backstay.root", ".."))
-          .resolve("wire-protocol/src/test/resources/dqlite/node1")
+          .resolve("dqlite/src/test/resources/dqlite/node1")
           .toString();
 
   @TempDir Path directory;

@@ -1,9 +1,10 @@
-package io.backstay.wire;
+package io.backstay.dqlite;
 
-import io.backstay.dqlite.NodeHome;
-import io.backstay.dqlite.Position;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.DqliteCommand;
+import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Path;
 
