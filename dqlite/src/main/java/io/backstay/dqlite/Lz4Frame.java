@@ -8,7 +8,9 @@ import java.nio.ByteOrder;
 
 /**
  * Checks a file in the LZ4 frame format: decompresses it and verifies its checksum. dqlite writes
- * blocks that refer to earlier blocks, and lz4-java cannot read such frames.
+ * blocks that refer to earlier blocks, and lz4-java cannot read such frames. Commons Compress can,
+ * but it is over ten times slower, ignores the maximum block size, and reports damage and I/O
+ * errors with the same exception.
  *
  * <pre>
  * u32 magic | u8 flags | u8 largest block | [u64 length of the content] | [u32 dictionary] | u8
