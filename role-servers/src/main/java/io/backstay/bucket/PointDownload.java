@@ -2,6 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Delays;
 import io.backstay.seam.Guard;
 import io.backstay.transfer.ImageCopy;
 import io.backstay.transfer.Pace;
@@ -18,6 +19,8 @@ import java.util.function.Function;
 public final class PointDownload {
   /** A download of many hours should survive a short outage of the network. */
   private static final Duration RETRY_MIN = Duration.ofSeconds(1);
+
+  private static final Duration RETRY_MAX = Duration.ofSeconds(8);
 
   private static final int TRIES_MAX = 5;
 
@@ -107,7 +110,7 @@ public final class PointDownload {
       } catch (BucketException e) {
         if (!e.isTemporary() || tries == TRIES_MAX) throw e;
       }
-      bucket.time().sleep(RETRY_MIN.multipliedBy(1L << (tries - 1)));
+      bucket.time().sleep(Delays.exponential(RETRY_MIN, tries - 1, RETRY_MAX));
     }
   }
 }

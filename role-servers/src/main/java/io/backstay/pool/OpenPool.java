@@ -1,12 +1,12 @@
 package io.backstay.pool;
 
+import io.backstay.seam.Delays;
 import io.backstay.seam.ErasureCode;
 import io.backstay.seam.Time;
 import io.backstay.wire.PoolFacts;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -222,11 +222,10 @@ final class OpenPool {
     boolean failedAgain = hasNewErrors || refused.contains(disk);
     Duration since = Duration.ofNanos(time.nanos() - last.nanos());
     if (failedAgain && since.compareTo(last.delay()) < 0) return false;
-    Duration next = failedAgain ? last.delay().multipliedBy(2) : Duration.ofSeconds(2);
-    Duration most = hasNewErrors ? RETURN_DELAY_MAX : REFUSED_DELAY_MAX;
+    Duration max = hasNewErrors ? RETURN_DELAY_MAX : REFUSED_DELAY_MAX;
+    Duration next = failedAgain ? Delays.longer(last.delay(), max) : Duration.ofSeconds(2);
     refused.remove(disk);
-    attempts.put(
-        disk.id, new Attempt(time.nanos(), disk.errors(), Collections.min(List.of(next, most))));
+    attempts.put(disk.id, new Attempt(time.nanos(), disk.errors(), next));
     return true;
   }
 

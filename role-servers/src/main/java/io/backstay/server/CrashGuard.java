@@ -1,6 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.metadata.MetadataFile;
+import io.backstay.seam.Delays;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
@@ -42,7 +43,7 @@ public final class CrashGuard {
   /** Longer than the retry interval of runs and proxies, so that their retries can succeed. */
   private static final Duration FIRST_DELAY = Duration.ofSeconds(15);
 
-  private static final int DOUBLED_MAX = 8;
+  private static final Duration DELAY_MAX = Duration.ofMinutes(64);
 
   /** How long a task may block other tasks without making progress or crashing. */
   private static final Duration TURN_MAX = Duration.ofMinutes(15);
@@ -138,7 +139,7 @@ public final class CrashGuard {
 
   static Duration delay(int deaths) {
     if (deaths < DEATHS_MIN) return Duration.ZERO;
-    return FIRST_DELAY.multipliedBy(1L << Math.min(deaths - DEATHS_MIN, DOUBLED_MAX));
+    return Delays.exponential(FIRST_DELAY, deaths - DEATHS_MIN, DELAY_MAX);
   }
 
   private void publish() {

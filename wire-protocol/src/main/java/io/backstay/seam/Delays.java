@@ -6,6 +6,13 @@ import java.time.Duration;
 public final class Delays {
   private Delays() {}
 
+  /** Doubles {@code first} the given number of times, up to {@code max}. */
+  public static Duration exponential(Duration first, int doublings, Duration max) {
+    Duration delay = first;
+    for (int i = 0; i < doublings && delay.compareTo(max) < 0; i++) delay = longer(delay, max);
+    return delay;
+  }
+
   /** Doubles the delay, up to {@code max}. */
   public static Duration longer(Duration delay, Duration max) {
     Duration twice = delay.multipliedBy(2);

@@ -26,12 +26,13 @@ class WorkflowCodeTest {
           "(class|record) (\\w+(WorkflowImpl|Steps)|SingleOperation|RunNotes|ChildRuns?)\\b");
 
   /**
-   * The allowed imports of workflow code: values, the activities' interfaces and Temporal's own
-   * types.
+   * The allowed imports of workflow code: values, pure functions, the activities' interfaces and
+   * Temporal's own types.
    */
   private static final Pattern ALLOWED =
       Pattern.compile(
           "io\\.backstay\\.(model|policy|workflow)\\..*|io\\.backstay\\.wire\\.Reply"
+              + "|io\\.backstay\\.seam\\.Delays"
               + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|RefusalFailure|StepNews)"
               + "|io\\.temporal\\.((workflow|failure)\\..*|client\\.WorkflowExecutionAlreadyStarted)"
               + "|io\\.temporal\\.activity\\.(ActivityOptions|ActivityCancellationType)"

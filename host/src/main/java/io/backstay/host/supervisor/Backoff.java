@@ -1,5 +1,6 @@
 package io.backstay.host.supervisor;
 
+import io.backstay.seam.Delays;
 import java.time.Duration;
 
 /** Decides how long to wait before restarting a process that has exited. */
@@ -22,7 +23,6 @@ final class Backoff {
   /** Records that a process exited after running this long. Returns the restart delay. */
   Duration ended(Duration lived) {
     endsInARow = lived.compareTo(WELL) >= 0 ? 1 : Math.min(endsInARow + 1, 30);
-    Duration delay = FIRST.multipliedBy(1L << (endsInARow - 1));
-    return delay.compareTo(LONGEST) > 0 ? LONGEST : delay;
+    return Delays.exponential(FIRST, endsInARow - 1, LONGEST);
   }
 }

@@ -7,6 +7,7 @@ import io.backstay.policy.ForEachPlan.Each;
 import io.backstay.policy.RoundId;
 import io.backstay.policy.Turns;
 import io.backstay.policy.Turns.Turn;
+import io.backstay.seam.Delays;
 import io.backstay.workflow.core.ChildRun;
 import io.backstay.workflow.core.ChildRuns;
 import io.backstay.workflow.core.RoundActivities;
@@ -170,13 +171,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       Workflow.await(() -> handedOver || turnsEnded > ended || due.isCompleted());
       if (CancellationScope.current().isCancelRequested()) throw new CanceledFailure("cancelled");
       timer = due.isCompleted() ? Optional.empty() : Optional.of(due);
-      if (due.isCompleted()) pause = look() ? LOOK_SOONEST : longer(pause);
+      if (due.isCompleted()) pause = look() ? LOOK_SOONEST : Delays.longer(pause, LOOK_LATEST);
     }
-  }
-
-  private static Duration longer(Duration pause) {
-    Duration twice = pause.multipliedBy(2);
-    return twice.compareTo(LOOK_LATEST) < 0 ? twice : LOOK_LATEST;
   }
 
   /** Starts all eligible runs. Returns whether any volumes remain in the queue. */
