@@ -4,17 +4,23 @@ import io.temporal.workflow.Workflow;
 import java.time.Duration;
 
 /**
- * Pauses between polls. Each pause is at least a tenth of the time so far, so the history stays
- * short. For workflow code only.
+ * Pauses between polls. Each pause is at least a fraction of the time so far, by default a tenth,
+ * so the history stays short. For workflow code only.
  */
 public final class PollTimer {
-  private static final int FRACTION = 10;
+  private static final int DEFAULT_DIVISOR = 10;
 
   private final long beganMillis = Workflow.currentTimeMillis();
   private final Duration pauseMin;
+  private final int divisor;
 
   public PollTimer(Duration pauseMin) {
+    this(pauseMin, DEFAULT_DIVISOR);
+  }
+
+  public PollTimer(Duration pauseMin, int divisor) {
     this.pauseMin = pauseMin;
+    this.divisor = divisor;
   }
 
   /** The time since this timer was created. */
@@ -23,6 +29,6 @@ public final class PollTimer {
   }
 
   public void sleep() {
-    Workflow.sleep(Math.max(pauseMin.toMillis(), elapsed().toMillis() / FRACTION));
+    Workflow.sleep(Math.max(pauseMin.toMillis(), elapsed().toMillis() / divisor));
   }
 }

@@ -401,15 +401,6 @@ public final class RunSteps {
   }
 
   /** Runs work that must complete even if the run was cancelled. */
-  public <R> R detached(Supplier<R> work) {
-    Object[] result = new Object[1];
-    Workflow.newDetachedCancellationScope(() -> result[0] = call(work)).run();
-    @SuppressWarnings("unchecked")
-    R typed = (R) result[0];
-    return typed;
-  }
-
-  /** Like {@link #detached(Supplier)}, for work without a result. */
   public void runDetached(Runnable work) {
     Workflow.newDetachedCancellationScope(() -> run(work)).run();
   }

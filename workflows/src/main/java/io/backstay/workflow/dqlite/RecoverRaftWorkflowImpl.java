@@ -39,12 +39,12 @@ public final class RecoverRaftWorkflowImpl implements RecoverRaftWorkflow {
           "renaming the old directories",
           activities -> activities.setAside(made.exchange(), steps.originalRun()));
     } catch (TemporalFailure e) {
-      steps.detached(
+      steps.runDetached(
           () -> step("rolling back the nodes", activities -> activities.rollBack(nodes)));
       throw e;
     }
     // From here on, the run must complete, because the intermediate states are not stable.
-    steps.detached(() ->
+    steps.runDetached(() ->
         step("installing the new directories", activities -> activities.install(made.exchange())));
     steps.notes().over();
     return Result.of(made);

@@ -34,7 +34,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     try {
       result = plan.isTarget() ? confirmTarget() : switchTarget(plan);
     } catch (TemporalFailure e) {
-      if (!RunSteps.isSuperseded(e)) steps.detached(this::rollBack);
+      if (!RunSteps.isSuperseded(e)) steps.runDetached(this::rollBack);
       throw e;
     }
     steps.notes().over();

@@ -9,10 +9,10 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.Signed;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.PollTimer;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.core.RunSteps;
 import io.temporal.failure.TemporalFailure;
-import io.temporal.workflow.Workflow;
 import java.time.Duration;
 import java.util.function.Function;
 
@@ -22,8 +22,8 @@ import java.util.function.Function;
 record MachineSteps(RunSteps steps, MachinePlan plan) {
   private static final Duration POLL_SOONEST = Duration.ofSeconds(1);
 
-  /** The pause between polls is this part of the time so far, so the history stays short. */
-  private static final int POLL_PART = 20;
+  /** Somebody is waiting for the VM, so polling may add at most 5% to the time. */
+  private static final int POLL_DIVISOR = 20;
 
   /**
    * Prepares the order and does the work. If the work fails, the server deletes what it prepared.
@@ -50,7 +50,7 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
     } catch (TemporalFailure e) {
       String cleaning = "cleaning up on " + plan.host();
       steps.notes().at(cleaning);
-      steps.detached(() ->
+      steps.runDetached(() ->
           steps.call(
               MachineActivities.class,
               cleaning,
@@ -66,7 +66,7 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
    * @param totalBytes the data that is copied meanwhile
    */
   Reply.MachineProgress launch(String vm, String started, long totalBytes) {
-    long began = Workflow.currentTimeMillis();
+    PollTimer timer = new PollTimer(POLL_SOONEST, POLL_DIVISOR);
     String doing = "defining %s on %s".formatted(vm, plan.host());
     steps.notes().at(doing);
     while (true) {
@@ -83,8 +83,7 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
           .at(
               (progress.started() ? started : doing)
                   + progress.waiting().map("; waiting: %s"::formatted).orElse(""));
-      Workflow.sleep(
-          Math.max(POLL_SOONEST.toMillis(), (Workflow.currentTimeMillis() - began) / POLL_PART));
+      timer.sleep();
     }
   }
 }

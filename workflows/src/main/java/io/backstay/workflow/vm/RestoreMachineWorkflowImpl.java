@@ -81,7 +81,7 @@ public final class RestoreMachineWorkflowImpl implements RestoreMachineWorkflow 
         () -> {
           if (!order.start()) copy(preview.disks(), totalBytes);
           // From here on, the run cannot be cancelled: a guest may be writing to the new disks.
-          steps.detached(() -> launch(preview, totalBytes));
+          steps.runDetached(() -> launch(preview, totalBytes));
         });
     Map<String, String> disks = new TreeMap<>();
     preview.disks().forEach(disk -> disks.put(disk.target(), disk.path()));
@@ -96,12 +96,11 @@ public final class RestoreMachineWorkflowImpl implements RestoreMachineWorkflow 
         warnings);
   }
 
-  private Void launch(MachinePreview preview, long totalBytes) {
+  private void launch(MachinePreview preview, long totalBytes) {
     String running = "%s is running on %s; copying its data".formatted(preview.vm(), plan.host());
     machine.launch(preview.vm(), running, totalBytes);
     steps.notes().share(null);
     if (order.purpose() == MachineOrder.Purpose.ORIGINAL) moveVolumes(preview);
-    return null;
   }
 
   /** Holds all points at once, so that retention cannot remove one while another is copied. */

@@ -65,13 +65,12 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
 
   /** The rollback loses no data, because no server clears points without a grant. */
   private void undo(AddVolumePlan plan, long epoch) {
-    steps.detached(() -> {
+    steps.runDetached(() -> {
       for (Order order : taken.reversed()) forget(plan, order.server(), epoch);
       steps.send(
           ReservationActivities.class,
           "undo: remove the record",
           catalog -> catalog.removeProtection(epoch, plan.volume()));
-      return null;
     });
   }
 
