@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.nbd.NbdReader.Extent;
+import io.backstay.nbd.NbdClient.Extent;
 import io.backstay.seam.FrozenDisk;
 import java.io.IOException;
 import java.util.BitSet;
@@ -24,7 +24,7 @@ public final class ChangedRanges implements FrozenDisk.Changes {
    */
   public static ChangedRanges read(
       NbdEndpoint server, String export, String bitmap, int granularityBytes) throws IOException {
-    try (NbdReader reader = NbdReader.connect(server, export, "qemu:dirty-bitmap:" + bitmap)) {
+    try (NbdClient reader = NbdClient.connect(server, export, "qemu:dirty-bitmap:" + bitmap)) {
       if (!reader.hasContext()) throw new IOException("%s has no %s".formatted(export, bitmap));
       ChangedRanges ranges = new ChangedRanges(reader.sizeBytes());
       for (long at = 0; at < ranges.sizeBytes; ) {

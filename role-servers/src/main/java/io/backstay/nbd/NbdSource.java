@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.nbd.NbdReader.Extent;
+import io.backstay.nbd.NbdClient.Extent;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Guard;
 import java.io.IOException;
@@ -18,12 +18,12 @@ public final class NbdSource implements BlockDevice {
   private final NbdEndpoint server;
   private final String export;
   private final long sizeBytes;
-  private final ConcurrentLinkedQueue<NbdReader> idle = new ConcurrentLinkedQueue<>();
+  private final ConcurrentLinkedQueue<NbdClient> idle = new ConcurrentLinkedQueue<>();
   private final Guard lock = new Guard();
   private Extent known = new Extent(0, 0, 0);
   private volatile boolean closed;
 
-  private NbdSource(NbdEndpoint server, String export, NbdReader first) {
+  private NbdSource(NbdEndpoint server, String export, NbdClient first) {
     this.server = server;
     this.export = export;
     this.sizeBytes = first.sizeBytes();
@@ -37,19 +37,19 @@ public final class NbdSource implements BlockDevice {
     return new NbdSource(server, export, reader(server, export));
   }
 
-  private static NbdReader reader(NbdEndpoint server, String export) throws IOException {
-    return NbdReader.connect(server, export, NbdProtocol.BASE_ALLOCATION);
+  private static NbdClient reader(NbdEndpoint server, String export) throws IOException {
+    return NbdClient.connect(server, export, NbdProtocol.BASE_ALLOCATION);
   }
 
   private interface Request<T> {
-    T ask(NbdReader reader) throws IOException;
+    T ask(NbdClient reader) throws IOException;
   }
 
   /** Runs the request on a pooled connection. A connection that fails is discarded. */
   private <T> T ask(Request<T> request) throws IOException {
     if (closed) throw new IOException(this + " is closed");
-    NbdReader free = idle.poll();
-    NbdReader reader = free == null ? reader(server, export) : free;
+    NbdClient free = idle.poll();
+    NbdClient reader = free == null ? reader(server, export) : free;
     T answer;
     try {
       answer = request.ask(reader);
@@ -123,7 +123,7 @@ public final class NbdSource implements BlockDevice {
   @Override
   public void close() throws IOException {
     closed = true;
-    for (NbdReader reader; (reader = idle.poll()) != null; ) reader.close();
+    for (NbdClient reader; (reader = idle.poll()) != null; ) reader.close();
   }
 
   @Override

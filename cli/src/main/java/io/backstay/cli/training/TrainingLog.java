@@ -60,7 +60,7 @@ final class TrainingLog {
           random.longs(DEPTH, 0, SIZE_BYTES / bytes).map(index -> index * bytes).toArray();
       client.write(data, offsets);
       client.flush();
-      client.read(bytes, offsets);
+      client.readAndDiscard(bytes, offsets);
     }
   }
 
