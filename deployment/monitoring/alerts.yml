@@ -87,7 +87,7 @@ groups:
           description: 'To see which, run: backstay doctor'
 
       - alert: BackstayNewCopiesWait
-        expr: max by (group, state) (backstay_repair_volumes{state=~"most-away|no-source|no-target|failed"}) > 0
+        expr: max by (group, state) (backstay_repair_volumes{state=~"majority-unreachable|no-source|no-target|failed"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

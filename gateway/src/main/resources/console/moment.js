@@ -32,7 +32,7 @@ export function useChosenPoint(volume, parameters, every = 5 * SECOND) {
     volumePath(volume, '/point', { at, gid, archive, maxGap: at && ANY_GAP }),
     { every: isNewest ? every : 0, delay: at ? 60 : 0 },
   );
-  const isTooEarly = at !== undefined && error?.code === 'point-not-reachable';
+  const isTooEarly = at !== undefined && error?.code === 'point-not-found';
   const [oldest] =
     useAnswer(isTooEarly ? volumePath(volume, '/points', { archive, after: -1, limit: 1 }) : null)
       .data ?? [];

@@ -45,9 +45,9 @@ const TYPES = {
 };
 
 const FLAGS = {
-  TASKS_FAIL: 'Its steps keep failing',
-  NOBODY_POLLS: 'No worker',
-  NOBODY_TAKES_IT: 'No worker takes it',
+  TASKS_FAILING: 'Its steps keep failing',
+  NO_POLLERS: 'No worker',
+  NOT_PICKED_UP: 'No worker takes it',
   PAUSED: 'Paused',
 };
 

@@ -98,7 +98,7 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
         begun.clear();
         return new Attempt(cuts, Optional.empty());
       } catch (ApplicationFailure e) {
-        if (RefusalFailure.isOf(e, RefusalCode.CLOCK_DOUBT)) throw e;
+        if (RefusalFailure.isOf(e, RefusalCode.CLOCK_SKEW)) throw e;
         return missed(e);
       }
     }

@@ -20,7 +20,9 @@ public final class TemporalOutage {
   public static RuntimeException or(ActivityCanceledException cancelled, String continuation) {
     return cancelled.getCause() instanceof TimeoutFailure
         ? ApplicationFailure.newFailureWithCause(
-            "Temporal did not accept a heartbeat; " + continuation, "temporal-away", cancelled)
+            "Temporal did not accept a heartbeat; " + continuation,
+            "temporal-unreachable",
+            cancelled)
         : cancelled;
   }
 }

@@ -116,7 +116,7 @@ final class MemoryPoints {
     return its(volume).stream()
         .filter(point -> point.gid() == gid)
         .findFirst()
-        .orElseThrow(() -> new RefusedException(RefusalCode.POINT_NOT_REACHABLE, "no gid " + gid));
+        .orElseThrow(() -> new RefusedException(RefusalCode.POINT_NOT_FOUND, "no gid " + gid));
   }
 
   void keep(Command.KeepSnapshot keep) throws RefusedException {

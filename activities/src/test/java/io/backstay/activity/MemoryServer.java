@@ -205,7 +205,7 @@ final class MemoryServer {
             && !known.start.asker().equals(start.asker());
     if (known == null || isOfEarlierRun) return begin(start);
     if (!known.start.work().withoutGrant().equals(start.work().withoutGrant())) {
-      throw new RefusedException(RefusalCode.DIFFERENT_INPUT, start.operation() + " differs");
+      throw new RefusedException(RefusalCode.INPUT_MISMATCH, start.operation() + " differs");
     }
     if (known.state == State.PARKED) known.state = State.RUNNING;
     return known;

@@ -55,7 +55,7 @@ class NamedCommandsTest {
     Set<String> commands = new TreeSet<>();
     for (VolumeKind kind : VolumeKind.values())
       for (boolean answers : new boolean[] {false, true})
-        for (Way way : EnumSet.complementOf(EnumSet.of(Way.REPLACE, Way.REBUILD, Way.BY_HAND)))
+        for (Way way : EnumSet.complementOf(EnumSet.of(Way.REPLACE, Way.REBUILD, Way.MANUAL)))
           for (Copy.Kind copy : Copy.Kind.values())
             for (String server : ARCHIVES)
               commands.addAll(commands(record(kind), answers, way, new Copy(copy, server)));

@@ -122,7 +122,7 @@ class DamagedFilesIT {
       failing.group.archive.start(operation, 0, new Work.Verify(gid, 0));
       failing.group.archive.await(operation);
     } catch (RefusedException e) {
-      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     }
   }
 

@@ -56,7 +56,7 @@ enum GroupFailure {
     }
   },
   /** The storage's disk was rolled back to an older copy, such as a VM snapshot. */
-  STORAGE_OLD(Kind.SOURCE, Condition.OLD) {
+  STORAGE_OUTDATED(Kind.SOURCE, Condition.OLD) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.group.storage.die();
@@ -116,7 +116,7 @@ enum GroupFailure {
       truth.isDataThere = false;
     }
   },
-  STORAGE_AWAY(Kind.SOURCE, Condition.AWAY) {
+  STORAGE_UNREACHABLE(Kind.SOURCE, Condition.AWAY) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
       away(failing, server, truth);
@@ -138,13 +138,13 @@ enum GroupFailure {
       truth.archives.put(server, Truth.Has.NOTHING);
     }
   },
-  ARCHIVE_AWAY(Kind.ARCHIVE, Condition.AWAY) {
+  ARCHIVE_UNREACHABLE(Kind.ARCHIVE, Condition.AWAY) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
       away(failing, server, truth);
     }
   },
-  PROXY_AWAY(Kind.SPOOL, Condition.AWAY) {
+  PROXY_UNREACHABLE(Kind.SPOOL, Condition.AWAY) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
       away(failing, server, truth);
@@ -172,7 +172,7 @@ enum GroupFailure {
     return new Copy(kind, server);
   }
 
-  /** For example "archive-away". */
+  /** For example "archive-unreachable". */
   String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -125,7 +125,7 @@ class RecoveryCampaignIT {
     return switch (made.failure) {
       case ARCHIVE_LACKS_CHANGES -> found == Condition.OLD || !isLogSent;
       // Only other servers can detect this.
-      case STORAGE_OLD -> found == Condition.FINE && !truth.isNewerKnown();
+      case STORAGE_OUTDATED -> found == Condition.FINE && !truth.isNewerKnown();
       default -> false;
     };
   }

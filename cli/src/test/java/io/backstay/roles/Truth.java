@@ -71,7 +71,7 @@ final class Truth {
     boolean isRight =
         switch (choice.way()) {
           // Existing data never counts as lost.
-          case NOTHING_LEFT ->
+          case UNRECOVERABLE ->
               !isDataThere && archives.values().stream().allMatch(has -> has == Has.NOTHING);
           case RESTORE ->
               (!isDataThere || isRolledBack) && (now == Has.ALL || later.compareTo(now) <= 0);
@@ -97,8 +97,8 @@ final class Truth {
                   && archives.get(choice.from().server()) != Has.NOTHING;
           case ADOPT -> isDataThere && isAnswering("s0");
           // A restore waits, too.
-          case SEND_AGAIN -> conditions.coming().contains(choice.from().server());
-          case SWITCH_TARGET, RECOVER_CATALOG, REPLACE, REBUILD, BY_HAND -> false;
+          case RESEND -> conditions.coming().contains(choice.from().server());
+          case SWITCH_TARGET, RECOVER_CATALOG, REPLACE, REBUILD, MANUAL -> false;
         };
     return isRight ? Optional.empty() : Optional.of("%s for %s".formatted(choice, finding));
   }

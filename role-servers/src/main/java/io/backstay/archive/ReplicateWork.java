@@ -64,7 +64,7 @@ record ReplicateWork(
             .newest()
             .orElseThrow(() ->
                 new RefusedException(
-                    Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "there is nothing to replicate")
+                    Refusal.of(RefusalCode.POINT_NOT_FOUND, "there is nothing to replicate")
                         .attempted(
                             "replicate %s from %s"
                                 .formatted(before.volume(), parts.config().name()))

@@ -28,7 +28,7 @@ public final class ObjectLocks {
 
   /**
    * @param lock zero for no locks
-   * @throws BucketException {@code clock-doubt} if there are locks and the clocks disagree
+   * @throws BucketException {@code clock-skew} if there are locks and the clocks disagree
    */
   public ObjectLocks(Bucket bucket, Duration lock) throws IOException {
     this.time = bucket.time();
@@ -42,7 +42,7 @@ public final class ObjectLocks {
             .isPresent()) return;
     throw new BucketException(
         Refusal.of(
-                RefusalCode.CLOCK_DOUBT,
+                RefusalCode.CLOCK_SKEW,
                 "the clocks of the archive and the store disagree, so no lock is set")
             .found(
                 "the archive's time is %s, the store's is %s"

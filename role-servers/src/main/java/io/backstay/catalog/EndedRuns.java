@@ -71,7 +71,7 @@ final class EndedRuns {
 
   private static Refusal clockDoubt(String attempted, Instant clock, Instant now) {
     return Refusal.of(
-            RefusalCode.CLOCK_DOUBT,
+            RefusalCode.CLOCK_SKEW,
             "points cannot be removed while the servers' clocks are too far apart")
         .attempted(attempted)
         .found("%s on the server, %s on the catalog".formatted(clock, now))

@@ -36,7 +36,7 @@ final class LaterStates {
           mark.history().id().equals(own.history().id()) && mark.revision() > own.revision();
       if (isLater)
         return Optional.of(
-            Refusal.of(RefusalCode.OTHER_HISTORY, "the catalog was replaced by an older copy")
+            Refusal.of(RefusalCode.HISTORY_DIVERGED, "the catalog was replaced by an older copy")
                 .attempted("modify the catalog")
                 .found(
                     "the catalog is at %s, but %s has already seen %s"

@@ -175,7 +175,7 @@ final class OpenVolume {
         interval.begin().hasMark(diff.beginMark()) && interval.end().hasMark(diff.end().mark());
     if (same) return true;
     throw new RefusedException(
-        Refusal.of(RefusalCode.OTHER_LOG, "these gids belong to a different part of the log")
+        Refusal.of(RefusalCode.LOG_DIVERGED, "these gids belong to a different part of the log")
             .attempted(
                 "receive the log from %s to %s for %s"
                     .formatted(interval.begin(), interval.end(), name))

@@ -149,7 +149,7 @@ final class UnneededDiffs {
       throws RefusedException, IOException, InterruptedException {
     if (!hold(other, begin) && !hold(other, first))
       throw new RefusedException(
-          RefusalCode.POINT_NOT_REACHABLE,
+          RefusalCode.POINT_NOT_FOUND,
           "%s has no point from which to replicate to %s".formatted(archive, other));
     behind.add(other);
     LOG.warn(

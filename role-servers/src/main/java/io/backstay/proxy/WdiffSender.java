@@ -234,7 +234,7 @@ final class WdiffSender implements Runnable {
             archive,
             diff.id().session(),
             verdict.found());
-        yield never(diff, archives, RefusalCode.OTHER_LOG, verdict.found());
+        yield never(diff, archives, RefusalCode.LOG_DIVERGED, verdict.found());
       }
       case GID_CONFLICT -> {
         LOG.error(
@@ -243,7 +243,7 @@ final class WdiffSender implements Runnable {
             archive,
             diff.diff(),
             verdict.found());
-        yield never(diff, archives, RefusalCode.SOURCE_OLD, verdict.found());
+        yield never(diff, archives, RefusalCode.SOURCE_OUTDATED, verdict.found());
       }
       case NEWER_RECORD -> false;
       case STOPPED, TOO_SMALL, UNKNOWN_VOLUME, NO_SPACE, DAMAGED -> {

@@ -115,7 +115,7 @@ final class Conversation {
     // The peer must reconnect and repeat the handshake, because either side may switch to another
     // history in the meantime.
     return !(reply instanceof Reply.Refused refused)
-        || refused.refusal().code() != RefusalCode.OTHER_HISTORY;
+        || refused.refusal().code() != RefusalCode.HISTORY_DIVERGED;
   }
 
   /**
@@ -127,7 +127,7 @@ final class Conversation {
     if (otherHistory.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(
-                RefusalCode.OTHER_HISTORY,
+                RefusalCode.HISTORY_DIVERGED,
                 "the two servers have diverged: they follow different histories of the group")
             .attempted(attempted)
             .found("%s follows history %s".formatted(channel.peer().name(), otherHistory.get()))

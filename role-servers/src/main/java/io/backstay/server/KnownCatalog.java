@@ -237,7 +237,7 @@ final class KnownCatalog {
     if (lacking.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(
-                RefusalCode.OTHER_HISTORY,
+                RefusalCode.HISTORY_DIVERGED,
                 "the catalog is missing changes that this server has already seen")
             .found("%s instead of %s".formatted(offered, lacking.get())));
   }

@@ -62,7 +62,7 @@ final class LinePool implements AutoCloseable {
    */
   static boolean isLast(Reply reply) {
     return reply instanceof Reply.Refused refused
-        && refused.refusal().code() == RefusalCode.OTHER_HISTORY;
+        && refused.refusal().code() == RefusalCode.HISTORY_DIVERGED;
   }
 
   private Optional<RequestLine> takeIdle(String place) {

@@ -77,7 +77,7 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
           Refusal.of(
                   facts.kind() == DeviceFacts.Kind.ABSENT
                       ? RefusalCode.NOT_FOUND
-                      : RefusalCode.SOURCE_SHORTER,
+                      : RefusalCode.SOURCE_TOO_SMALL,
                   "the source does not match the volume record")
               .attempted(
                   "add %s from %s (%d bytes)"

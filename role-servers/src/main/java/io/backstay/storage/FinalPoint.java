@@ -127,7 +127,7 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
     }
     if (lost == archives.size())
       throw new RefusedException(
-          Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "the archive has lost the volume's points")
+          Refusal.of(RefusalCode.POINT_NOT_FOUND, "the archive has lost the volume's points")
               .attempted("restore %s in place".formatted(volume))
               .found("no data for the volume on " + String.join(", ", archives))
               .next("restore from another archive: backstay recover run " + volume));

@@ -59,11 +59,11 @@ record LoggedBackupSender(
     try {
       return pass(operation);
     } catch (RefusedException e) {
-      if (e.refusal().code() == RefusalCode.SOURCE_OLD) {
+      if (e.refusal().code() == RefusalCode.SOURCE_OUTDATED) {
         OldCopyCheck.note(volume, volume.history().session(), e.refusal().found());
         throw oldCopyCheck.refused();
       }
-      if (e.refusal().code() != RefusalCode.OTHER_LOG) throw e;
+      if (e.refusal().code() != RefusalCode.LOG_DIVERGED) throw e;
       LOG.warn(
           "volume {}: {} no longer accepts this log session; starting a new session",
           volume.name(),

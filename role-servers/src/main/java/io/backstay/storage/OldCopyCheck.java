@@ -50,8 +50,8 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
 
   /**
    * @param archive the backup's destination, which must respond
-   * @throws RefusedException {@code source-old} if this storage server was rolled back to an older
-   *     state
+   * @throws RefusedException {@code source-outdated} if this storage server was rolled back to an
+   *     older state
    */
   void requireNone(String archive) throws RefusedException, IOException, InterruptedException {
     if (volume.history().rolledBack().isPresent()) throw refused();
@@ -66,7 +66,7 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
     String name = record.volume();
     return new RefusedException(
         Refusal.of(
-                RefusalCode.SOURCE_OLD,
+                RefusalCode.SOURCE_OUTDATED,
                 "the storage server's data is older than the backups; its host may have been"
                     + " rolled back to a snapshot")
             .attempted("back up %s from %s".formatted(name, parts.config().name()))

@@ -46,7 +46,7 @@ final class SessionCheck {
     heard
         .newer()
         .map(found ->
-            Refusal.of(RefusalCode.SOURCE_OLD, "other servers have newer writes").found(found))
+            Refusal.of(RefusalCode.SOURCE_OUTDATED, "other servers have newer writes").found(found))
         .ifPresent(why -> contradicted(session, why));
   }
 

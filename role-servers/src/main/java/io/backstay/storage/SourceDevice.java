@@ -40,7 +40,8 @@ record SourceDevice(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVol
     boolean isOurs = restoring.filter(value -> value.device().equals(facts.identity())).isPresent();
     if (!isOurs && !facts.empty() && !logged.paths().isSource(record))
       throw new RefusedException(
-          Refusal.of(RefusalCode.OTHER_SOURCE, "a different file or device is at the volume's path")
+          Refusal.of(
+                  RefusalCode.SOURCE_REPLACED, "a different file or device is at the volume's path")
               .attempted(attempted)
               .found("it contains data and is not the volume's original device")
               .next(

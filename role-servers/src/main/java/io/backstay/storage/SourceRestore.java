@@ -202,7 +202,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
             .toList();
     if (!points.isEmpty()) return points.getLast();
     throw new RefusedException(
-        Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "the archive has no such point")
+        Refusal.of(RefusalCode.POINT_NOT_FOUND, "the archive has no such point")
             .attempted(attempted(volume))
             .found(
                 "no %s at %s"

@@ -112,8 +112,8 @@ record VolumePaths(RoleParts parts, LoggedVolumes logged) {
   /**
    * Checks the source before a backup reads it.
    *
-   * @throws RefusedException {@code other-source}, {@code source-longer}, {@code source-grew} or
-   *     {@code source-shorter}
+   * @throws RefusedException {@code source-replaced}, {@code source-too-large}, {@code source-grew}
+   *     or {@code source-too-small}
    */
   void requireSource(ProtectionRecord record) throws RefusedException, IOException {
     Optional<Refusal> refusal = whatIsWrong(record);
@@ -139,7 +139,7 @@ record VolumePaths(RoleParts parts, LoggedVolumes logged) {
     if (!isSource(record))
       return Optional.of(
           Refusal.of(
-                  RefusalCode.OTHER_SOURCE,
+                  RefusalCode.SOURCE_REPLACED,
                   "%s is not this volume's file or device".formatted(device))
               .found(
                   "%s, expected %s"
@@ -180,17 +180,17 @@ record VolumePaths(RoleParts parts, LoggedVolumes logged) {
   private static Refusal otherSize(ProtectionRecord record, DeviceFacts facts) {
     String volume = record.volume();
     if (facts.sizeBytes() < record.sizeBytes())
-      return Refusal.of(RefusalCode.SOURCE_SHORTER, "the source is smaller than the volume")
+      return Refusal.of(RefusalCode.SOURCE_TOO_SMALL, "the source is smaller than the volume")
           .next(
               "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
                   .formatted(volume));
     if (facts.kind() != DeviceFacts.Kind.FILE)
-      return Refusal.of(RefusalCode.SOURCE_LONGER, "the source is larger than the volume")
+      return Refusal.of(RefusalCode.SOURCE_TOO_LARGE, "the source is larger than the volume")
           .next("backstay volume resize %s --size %d".formatted(volume, facts.sizeBytes()));
     return facts.sizeBytes() % SizeChange.SECTOR_BYTES == 0
         ? Refusal.of(RefusalCode.SOURCE_GREW, "the source has grown")
             .next("the next backup picks up the new size: backstay backup hash " + volume)
-        : Refusal.of(RefusalCode.SOURCE_LONGER, "the source does not end on a sector boundary")
+        : Refusal.of(RefusalCode.SOURCE_TOO_LARGE, "the source does not end on a sector boundary")
             .next(
                 "pad the file with zeroes: truncate -s %%%d %s"
                     .formatted(SizeChange.SECTOR_BYTES, record.device()));
@@ -215,8 +215,8 @@ record VolumePaths(RoleParts parts, LoggedVolumes logged) {
   private static ReportedProblem.Kind kind(RefusalCode code) {
     return switch (code) {
       case NOT_FOUND -> ReportedProblem.Kind.DEVICE_GONE;
-      case SOURCE_LONGER -> ReportedProblem.Kind.DEVICE_LONGER;
-      case SOURCE_SHORTER -> ReportedProblem.Kind.DEVICE_SHORTER;
+      case SOURCE_TOO_LARGE -> ReportedProblem.Kind.DEVICE_LONGER;
+      case SOURCE_TOO_SMALL -> ReportedProblem.Kind.DEVICE_SHORTER;
       default -> ReportedProblem.Kind.OTHER_DEVICE;
     };
   }

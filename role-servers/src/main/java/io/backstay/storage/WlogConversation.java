@@ -305,7 +305,7 @@ final class WlogConversation {
       case Message.WlogArchived(int number, long gid) -> archived(number, gid);
       case Message.Answer(Reply.Refused refused) -> {
         RefusalCode code = refused.refusal().code();
-        if (code == RefusalCode.OTHER_LOG || code == RefusalCode.SOURCE_OLD)
+        if (code == RefusalCode.LOG_DIVERGED || code == RefusalCode.SOURCE_OUTDATED)
           context.check().contradicted(session, refused.refusal());
         throw new ChannelClosedException(
             "%s: %s".formatted(refused.refusal().message(), refused.refusal().found()));

@@ -113,7 +113,7 @@ final class WlogSender implements Runnable {
     if (found.isEmpty()) return false;
     Session session = found.get().session();
     Refusal why = found.get().why();
-    if (why.code() != RefusalCode.SOURCE_OLD) {
+    if (why.code() != RefusalCode.SOURCE_OUTDATED) {
       check.ask(session);
       if (!settleContradiction()) endSession(session);
       return true;

@@ -138,7 +138,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     if (!entry.hasSameWork(start.work())) {
       throw new RefusedException(
           Refusal.of(
-                  RefusalCode.DIFFERENT_INPUT,
+                  RefusalCode.INPUT_MISMATCH,
                   "this operation was already started with different parameters")
               .attempted("start " + start.operation() + " as " + start.work().kind().word())
               .found(entry.work().withoutGrant().toString()));

@@ -117,7 +117,7 @@ class CatalogServiceTest {
     reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
     tell("a0", new CatalogMark(own.history(), 99));
     assertThat(Catalogs.refusal(ask(reserve("vol1", ADD_VOLUME, "r2"))))
-        .isEqualTo(RefusalCode.OTHER_HISTORY);
+        .isEqualTo(RefusalCode.HISTORY_DIVERGED);
     tell("a0", own);
     reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
   }

@@ -191,7 +191,7 @@ class EndedRunsIT {
                       "vol0", RETAIN, "r1", 0, null, NOON.plusSeconds(60L * minutes)))
               .reply();
       if (Math.abs(minutes) < 5) assertThat(reply).isEqualTo(new Reply.Done());
-      else assertThat(refusal(reply)).isEqualTo(RefusalCode.CLOCK_DOUBT);
+      else assertThat(refusal(reply)).isEqualTo(RefusalCode.CLOCK_SKEW);
     }
   }
 

@@ -131,7 +131,7 @@ class BackupAndRestoreTest {
             () -> group.storage.start("r1/backup", 2, new Work.FullBackup("a0", "x:1", 0)))
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.DIFFERENT_INPUT));
+            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.INPUT_MISMATCH));
   }
 
   /**

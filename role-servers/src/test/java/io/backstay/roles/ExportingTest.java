@@ -99,7 +99,7 @@ class ExportingTest {
     group.archive.service.answer(OPERATOR, delete("r4/delete", 0));
     assertThat(group.archive.await("r4/delete").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(refusal(OPERATOR, new Command.OpenExport("vol0", 0, "then", false)))
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(refusal(OPERATOR, new Command.OpenExport("vol1", 0, "then", false)))
         .isEqualTo(RefusalCode.UNKNOWN_VOLUME);
   }

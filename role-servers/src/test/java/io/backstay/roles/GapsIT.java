@@ -45,7 +45,7 @@ class GapsIT extends TornLog {
     group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
     source.fill();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   @Test
@@ -60,7 +60,7 @@ class GapsIT extends TornLog {
     source.model = copied;
     group.storage.start();
     source.write(20);
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OLD);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OUTDATED);
     group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
     runs++;
     catchUp();

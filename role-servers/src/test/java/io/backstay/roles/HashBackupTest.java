@@ -148,7 +148,7 @@ class HashBackupTest {
   void anUnbrokenLogNeedsNoHashBackup() throws Exception {
     begin();
     OperationReport report = hash("run/hash", 3);
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.LOG_UNBROKEN);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   /**

@@ -175,7 +175,7 @@ class LostMetadataIT extends TornLog {
     group.storage.start();
     addAgain();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   /** The log of its old cuts was already sent and released. */
@@ -228,7 +228,7 @@ class LostMetadataIT extends TornLog {
     group.storage.start();
     addAgain();
     assertThat(source.logFacts().putBack().orElseThrow()).contains("gid " + source.newest());
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OLD);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OUTDATED);
     group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
     source.model = old;
     runs++;
@@ -275,7 +275,7 @@ class LostMetadataIT extends TornLog {
     for (String name : List.of("log-state", "log-state-copy")) damage.on(own(), name);
     group.storage.start();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   @Test

@@ -227,7 +227,7 @@ class OneUserOfEachPathTest {
     }
     group.storage.start("r4/backup", 5, group.backup());
     Refusal refusal = group.storage.await("r4/backup").refusal().orElseThrow();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.OTHER_SOURCE);
+    assertThat(refusal.code()).isEqualTo(RefusalCode.SOURCE_REPLACED);
     assertThat(refusal.next()).contains("volume set vol0 --device " + SOURCE);
 
     Reply.DeviceFound now = examined("vol0", SOURCE);

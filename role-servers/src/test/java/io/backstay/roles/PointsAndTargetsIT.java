@@ -263,7 +263,7 @@ class PointsAndTargetsIT {
     assertDeleteRefused("r3/delete", 4, 0, RefusalCode.HELD);
     group.archive.service.answer(WORKER, new Command.ReleaseHold("h", "vol0"));
     assertDeleteRefused("r4/delete", 4, 1, RefusalCode.NEWEST_POINT);
-    assertDeleteRefused("r5/delete", 4, 9, RefusalCode.POINT_NOT_REACHABLE);
+    assertDeleteRefused("r5/delete", 4, 9, RefusalCode.POINT_NOT_FOUND);
 
     group.archive.start(
         "r6/delete", 4, new Work.DeletePoint(0, Optional.of(grant("delete-point", "0", "n2"))));

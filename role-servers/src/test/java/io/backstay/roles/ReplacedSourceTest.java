@@ -146,7 +146,7 @@ class ReplacedSourceTest {
     assertThatThrownBy(this::restore)
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.OTHER_SOURCE));
+            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.SOURCE_REPLACED));
   }
 
   /** The volume has grown since the point was made. */

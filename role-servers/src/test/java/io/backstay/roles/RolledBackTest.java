@@ -73,9 +73,9 @@ class RolledBackTest {
     LoggedSource.await(() -> source.logFacts().putBack().isPresent());
     assertThat(source.logFacts().protectedNow()).isFalse();
     source.write(20);
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
     group.storage.dieAndStart();
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
     long newest = source.newest();
     assertThat(group.points().getLast().gid()).isEqualTo(newest);
     keepWhatItHas();
@@ -93,7 +93,7 @@ class RolledBackTest {
     rollBack();
     source.write(20);
     int session = source.logFacts().session();
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
     keepWhatItHas();
     group.backUp("run/again", 2);
     assertThat(source.logFacts().session()).isGreaterThan(session);

@@ -175,13 +175,13 @@ class ShippingIT {
     begin(FasterTime.patient(FASTER, Duration.ofSeconds(1)), Shipping.by(List.of("p0")));
     group.archive.die();
     source.write(20);
-    source.snapshot("run/archive-away");
+    source.snapshot("run/archive-unreachable");
     LoggedSource.await(() -> delivery().failingSince().isPresent());
     group.archive.start();
     while (!has(source.newest())) group.proxy.service.answer(OPERATOR, new Command.Kick("vol0"));
     group.proxy.die();
     source.write(20);
-    source.snapshot("run/proxy-away");
+    source.snapshot("run/proxy-unreachable");
     LoggedSource.await(() -> source.shipping().failingSince().isPresent());
     group.proxy.start();
     while (!has(source.newest())) group.storage.service.answer(OPERATOR, new Command.Kick("vol0"));

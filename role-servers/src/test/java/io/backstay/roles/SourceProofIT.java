@@ -158,7 +158,7 @@ class SourceProofIT {
     assertThat(hashBackup().state()).isEqualTo(OperationReport.State.DONE);
     source.write(10);
     assertThat(result().proven()).isTrue();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   /** A proxy lost changes that no archive had, and the storage had released their log. */

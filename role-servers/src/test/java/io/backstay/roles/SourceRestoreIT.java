@@ -134,7 +134,7 @@ class SourceRestoreIT extends TornLog {
     group.archive.disk = new MemoryDisk();
     group.archive.start();
     OperationReport report = group.storage.await(begin(Optional.empty()));
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_FOUND);
   }
 
   @Test
@@ -286,7 +286,7 @@ class SourceRestoreIT extends TornLog {
   void nothingIsDestroyedIfThePointDoesNotExist() throws Exception {
     source.write(20);
     OperationReport report = group.storage.await(begin(Optional.of(4711L)));
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(volume()).isEqualTo(source.model);
     assertAllRestored();
     assertThat(group.points()).extracting(Point::gid).contains(source.newest());

@@ -247,7 +247,7 @@ class TakenOverMemberTest {
     assertThat(refusedHold(TwinGroup.WORKER, "lock/1")).isEqualTo(RefusalCode.NOT_AUTHORISED);
     assertThat(refusedHold(group.proxy.self, "replica/a0"))
         .as("there is no point yet")
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
   }
 
   private RefusalCode refusedHold(Peer peer, String holder) throws Exception {

@@ -306,7 +306,7 @@ class ConversationsTest {
         assertThat(ask(new Command.Describe())).isEqualTo(FACTS);
         channel.send(Frame.of(sent));
         assertThat(refusal(((Message.Answer) channel.receive().message()).reply()))
-            .isEqualTo(RefusalCode.OTHER_HISTORY);
+            .isEqualTo(RefusalCode.HISTORY_DIVERGED);
       }
     }
   }

@@ -99,7 +99,7 @@ final class Verdicts {
       }
       case RESTORE, VERIFY -> {
         if (volume.mayGo().contains(gid) || !wasThere(volume, gid, run))
-          may.add(RefusalCode.POINT_NOT_REACHABLE);
+          may.add(RefusalCode.POINT_NOT_FOUND);
         if (volume.rotten().contains(gid)) {
           may.add(RefusalCode.CORRUPT);
           if (run.kind() == OperationKind.VERIFY) may.add(RefusalCode.VERIFICATION_FAILED);
@@ -114,7 +114,7 @@ final class Verdicts {
         may.add(RefusalCode.NEWEST_POINT);
         if (volume.mayGo().containsAll(volume.told().keySet())) may.add(RefusalCode.WRONG_STATE);
         if (!wasThere(volume, gid, run) || othersDelete(volume))
-          may.add(RefusalCode.POINT_NOT_REACHABLE);
+          may.add(RefusalCode.POINT_NOT_FOUND);
         if (beside(run, OperationKind.RESTORE) || beside(run, OperationKind.VERIFY))
           may.add(RefusalCode.HELD);
       }

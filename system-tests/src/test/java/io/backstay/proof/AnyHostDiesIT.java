@@ -393,7 +393,7 @@ class AnyHostDiesIT {
                 .get("findings")
                 .findValuesAsText("kind")
                 .stream()
-                .allMatch("copies-together"::equals));
+                .allMatch("copies-not-spread"::equals));
   }
 
   private void assertNothingIsLost() throws IOException, InterruptedException {

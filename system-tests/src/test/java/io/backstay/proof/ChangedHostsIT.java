@@ -97,7 +97,7 @@ class ChangedHostsIT {
     RealHosts.Answer clone = hosts.run("h3", "backstay up");
     assertThat(clone.exit()).as("a clone: %s", clone).isNotZero();
     assertThat(clone.err()).contains("a1 is a copy of a server that is running on another host");
-    assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-copied", "10.77.0.3");
+    assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-cloned", "10.77.0.3");
     assertThat(hosts.succeed("h2", List.of("backstay server list"))).contains("a1");
 
     hosts.succeed(

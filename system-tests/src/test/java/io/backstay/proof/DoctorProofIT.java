@@ -36,7 +36,7 @@ class DoctorProofIT {
       assertThat(Doctor.heal(group)).isEmpty();
 
       LiveGroup.signal("STOP", group.pid("a0"));
-      assertThat(Doctor.heal(group)).startsWith("archive-away");
+      assertThat(Doctor.heal(group)).startsWith("archive-unreachable");
 
       Files.move(group.directory().resolve("servers/a0"), directory.resolve("lost"));
       group.kill("a0");

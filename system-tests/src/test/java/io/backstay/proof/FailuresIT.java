@@ -272,7 +272,7 @@ class FailuresIT {
     }
     LiveGroup.Ran answer = group.backstay("backup", "full", volume.name);
     assertThat(answer.exit()).isEqualTo(1);
-    assertThat(answer.error().path("code").asText()).isEqualTo("source-shorter");
+    assertThat(answer.error().path("code").asText()).isEqualTo("source-too-small");
     assertThat(answer.error().toString())
         .contains(Long.toString(SIZE))
         .contains(Long.toString(SIZE / 2));

@@ -170,7 +170,7 @@ class HostMistakesIT {
     String doctor = run("h2", "backstay doctor").out();
 
     assertThat(doctor)
-        .containsOnlyOnce("-away")
+        .containsOnlyOnce("-unreachable")
         .contains("none of the servers on host h1 is responding")
         .containsOnlyOnce("vol: take over")
         .doesNotContain("no other", "ssh h1 backstay restore");
@@ -192,7 +192,7 @@ class HostMistakesIT {
     RealHosts.Answer recovery = run(winner, "backstay recover run --yes");
     assertThat(recovery.exit()).as("%s", recovery).isIn(0, 10);
     assertThat(run(loser, "backstay doctor").out())
-        .doesNotContain("other-history", "server-copied", "catalog-");
+        .doesNotContain("history-diverged", "server-cloned", "catalog-");
     return winner;
   }
 
@@ -219,7 +219,7 @@ class HostMistakesIT {
     on("h1", "cmp /vol.img /again.img");
     // Both archives are on one host now if h2 won the race, and doctor rightly says so.
     assertThat(run(first, "backstay doctor").out())
-        .doesNotContainPattern("(vol|late): (?!copies-together)");
+        .doesNotContainPattern("(vol|late): (?!copies-not-spread)");
     on(first, "backstay volume clear vol --yes");
     assertThat(run(first, "backstay doctor").out()).doesNotContain("volume-unknown");
   }

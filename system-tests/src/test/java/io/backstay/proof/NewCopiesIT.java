@@ -52,9 +52,15 @@ class NewCopiesIT {
       group.succeed("backup", "hash", "plain", "--detach");
       Await.slowlyUntil(
           "the repair waits for a person",
-          () -> repairs(group).path("waiting").path(0).path("reason").asText().equals("most-away"));
+          () ->
+              repairs(group)
+                  .path("waiting")
+                  .path(0)
+                  .path("reason")
+                  .asText()
+                  .equals("majority-unreachable"));
       assertThat(group.backstay("doctor").json().toString())
-          .contains("new-copies", "2 of 3 archives do not answer");
+          .contains("replicas-rebuilding", "2 of 3 archives do not answer");
 
       LiveGroup.signal("CONT", hanging);
       Await.slowlyUntil("a copy has begun", () -> Files.exists(volume.at("a2", "archive")));

@@ -20,7 +20,7 @@ class ResetHostIT {
 
   /** The servers on h2 notice the rollback the next time they read the catalog. */
   private static final String AWAIT_FINDING =
-      "for _ in $(seq 60); do backstay doctor >found || true; grep -q catalog-old found && break; sleep 1; done; cat found";
+      "for _ in $(seq 60); do backstay doctor >found || true; grep -q catalog-outdated found && break; sleep 1; done; cat found";
 
   @TempDir private Path scratch;
 
@@ -54,7 +54,7 @@ class ResetHostIT {
       hosts.succeed("h1", List.of(RESET, "backstay up"));
       hosts.succeed("join", "h1", "h2");
       String found = hosts.succeed("h1", List.of(AWAIT_FINDING));
-      assertThat(found).contains("c0: catalog-old").doesNotContain("volume adopt");
+      assertThat(found).contains("c0: catalog-outdated").doesNotContain("volume adopt");
       assertThat(hosts.run("h1", "backstay recover run --yes").err())
           .contains("c0 is starting from a copy", "backstay replicate later --to a0");
       hosts.succeed(

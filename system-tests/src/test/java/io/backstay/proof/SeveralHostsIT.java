@@ -56,7 +56,7 @@ class SeveralHostsIT {
       hosts.succeed("kill", "h2");
       RealHosts.Answer lost = hosts.run("h1", "backstay doctor");
       assertThat(lost.out())
-          .contains("a1: archive-away", "ssh h2 backstay up", "h2: invitation-misused");
+          .contains("a1: archive-unreachable", "ssh h2 backstay up", "h2: invitation-misused");
 
       hosts.succeed("up", "h2");
       assertThat(hosts.succeed("h2", List.of("backstay up", "backstay status")))

@@ -67,7 +67,7 @@ class TemporalClusterIT {
       Transfers.awaitBackedUp(group, "vol0", 8 * Volumes.MIB);
       cluster.kill();
       assertThat(group.backstay("doctor").out())
-          .contains("temporal-away", cluster.address(), "backstay temporal check");
+          .contains("temporal-unreachable", cluster.address(), "backstay temporal check");
       cluster.startAgain();
       LiveGroup.Ran answer = backup.await();
       assertThat(answer.exit()).as("%s%n%s", answer, cluster.printed()).isZero();

@@ -101,7 +101,7 @@ class TemporalMoveIT {
         Transfers.awaitBackedUp(group, "vol0", 8 * Volumes.MIB);
         server.destroyForcibly().waitFor();
         assertThat(group.backstay("doctor").out())
-            .contains("temporal-away", address, "backstay temporal check");
+            .contains("temporal-unreachable", address, "backstay temporal check");
         server = serve();
         LiveGroup.Ran answer = backup.await();
         assertThat(answer.exit()).as(answer.toString()).isZero();

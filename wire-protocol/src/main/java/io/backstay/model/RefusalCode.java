@@ -13,7 +13,7 @@ import java.util.Locale;
 public enum RefusalCode {
   ALREADY_RUNNING(Advice.REFUSE, 7),
   /** The same operation id or workflow id was used before with different input (rule K3). */
-  DIFFERENT_INPUT(Advice.REFUSE, 7),
+  INPUT_MISMATCH(Advice.REFUSE, 7),
   /** The command's epoch is lower than the highest epoch that the server has seen (rule K2). */
   FENCED(Advice.FENCED, 7),
   /** Another run has taken over the reservation; this run undoes nothing (rule K2). */
@@ -26,32 +26,32 @@ public enum RefusalCode {
   /** The file or device is already in use on this host. Paths cannot be shared. */
   IN_USE(Advice.REFUSE, 7),
   /** Old data is not removed because the clocks of two servers differ too much (rule T3). */
-  CLOCK_DOUBT(Advice.REFUSE, 7),
+  CLOCK_SKEW(Advice.REFUSE, 7),
   /** The record has been modified since it was read. */
   VERSION_CONFLICT(Advice.REFUSE, 7),
-  NEWER_RECORD(Advice.RETRY, 7),
+
   /**
    * Other servers have a conflicting log for the storage server's session, or no longer accept that
    * session's log. The storage server starts a new session (rule M2).
    */
-  OTHER_LOG(Advice.REFUSE, 4),
+  LOG_DIVERGED(Advice.REFUSE, 4),
   /**
    * The storage server's disk was rolled back: other servers have newer writes to the volume. An
    * operator has to choose which data to keep (rule P3).
    */
-  SOURCE_OLD(Advice.REFUSE, 4),
+  SOURCE_OUTDATED(Advice.REFUSE, 4),
   /**
    * The two servers belong to different histories of the group, or the catalog's files were rolled
    * back. An operator has to decide which history to keep (rule J3).
    */
-  OTHER_HISTORY(Advice.RETRY, 4),
+  HISTORY_DIVERGED(Advice.RETRY, 4),
   CANCELLED(Advice.REFUSE, 5),
   UNKNOWN_VOLUME(Advice.REFUSE, 6),
   UNKNOWN_SERVER(Advice.REFUSE, 6),
   UNKNOWN_OPERATION(Advice.REFUSE, 6),
   UNKNOWN_WORKFLOW(Advice.REFUSE, 6),
   NOT_FOUND(Advice.REFUSE, 6),
-  POINT_NOT_REACHABLE(Advice.REFUSE, 13),
+  POINT_NOT_FOUND(Advice.REFUSE, 13),
   /** The log up to the point was discarded, and no server has a copy (rule L6). */
   NEVER_RESTORABLE(Advice.REFUSE, 13),
   ALREADY_EXISTS(Advice.REFUSE, 4),
@@ -72,12 +72,11 @@ public enum RefusalCode {
   /** No restore point exists for a hash backup to compare against (rule H1). */
   NEEDS_FULL_BACKUP(Advice.REFUSE, 4),
   /** No part of the log is missing, so a hash backup is not needed (rule H3). */
-  LOG_UNBROKEN(Advice.REFUSE, 4),
+  LOG_INTACT(Advice.REFUSE, 4),
   /** No archive receives this volume's log, so no snapshot would be restorable (rule M2). */
   NOT_PROTECTED(Advice.REFUSE, 4),
   NEWEST_POINT(Advice.REFUSE, 4),
-  /** Used by earlier releases. A restore now waits instead: see {@link #PATH_NOT_APPROVED}. */
-  OUTSIDE_ROOTS(Advice.REFUSE, 12),
+
   /** A run uses a path that no operator has permitted; the run waits for approval (rule U2). */
   PATH_NOT_APPROVED(Advice.RETRY, 12),
   NOT_AUTHORISED(Advice.REFUSE, 12),
@@ -87,15 +86,15 @@ public enum RefusalCode {
   UNSUPPORTED(Advice.REFUSE, 4),
   NO_SPACE(Advice.RETRY, 1),
   SOURCE_UNREADABLE(Advice.RETRY, 1),
-  SOURCE_SHORTER(Advice.REFUSE, 1),
-  SOURCE_LONGER(Advice.REFUSE, 1),
+  SOURCE_TOO_SMALL(Advice.REFUSE, 1),
+  SOURCE_TOO_LARGE(Advice.REFUSE, 1),
   /** The source is a file that has grown. The next backup adopts the new size. */
   SOURCE_GREW(Advice.REFUSE, 1),
   /** The source's path no longer refers to the recorded file or device. */
-  OTHER_SOURCE(Advice.REFUSE, 1),
+  SOURCE_REPLACED(Advice.REFUSE, 1),
   SOURCE_CHANGED(Advice.REFUSE, 1),
   /** Some requests in a batch failed. The message gives the reason for each failure. */
-  SOME_FAILED(Advice.REFUSE, 3),
+  PARTIAL_FAILURE(Advice.REFUSE, 3),
   /** A rehearsal started the VM, but the VM has no agent that could confirm the boot (rule V17). */
   NOT_CONFIRMED(Advice.REFUSE, 3),
   VERIFICATION_FAILED(Advice.REFUSE, 9),

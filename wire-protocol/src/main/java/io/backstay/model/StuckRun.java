@@ -15,11 +15,11 @@ public record StuckRun(
   /** Why the run is stuck. */
   public enum Cause {
     /** The run's workflow tasks keep failing, because of a bug or a worker from another release. */
-    TASKS_FAIL,
+    TASKS_FAILING,
     /** No worker polls the run's task queue. */
-    NOBODY_POLLS,
+    NO_POLLERS,
     /** Workers poll the queue but ignore the run, which may be pinned to another worker version. */
-    NOBODY_TAKES_IT,
+    NOT_PICKED_UP,
     /** One of the run's activities was paused in Temporal. */
     PAUSED
   }

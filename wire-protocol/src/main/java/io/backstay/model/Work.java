@@ -7,7 +7,7 @@ import java.util.Optional;
 /**
  * The request that starts an operation on a server, with all its parameters (rule K3). Repeating an
  * operation id with the same work attaches to the operation or returns its result. Repeating it
- * with different work is refused as {@link RefusalCode#DIFFERENT_INPUT}.
+ * with different work is refused as {@link RefusalCode#INPUT_MISMATCH}.
  */
 public sealed interface Work {
   /** Work performed by a storage server. */

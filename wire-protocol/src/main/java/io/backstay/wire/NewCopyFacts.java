@@ -61,7 +61,7 @@ public record NewCopyFacts(
     /** The archive has not been down for as long as the policy says. */
     DELAY,
     /** The network may be partitioned. */
-    MOST_AWAY,
+    MAJORITY_UNREACHABLE,
     /** No reachable archive has a point to copy. */
     NO_SOURCE,
     /** No other archive is reachable and has enough space. */
@@ -69,7 +69,7 @@ public record NewCopyFacts(
     /** The last attempt failed or was cancelled; the next one follows after a pause. */
     FAILED;
 
-    /** The name in output, such as "most-away". */
+    /** The name in output, such as "majority-unreachable". */
     @JsonValue
     public String word() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');

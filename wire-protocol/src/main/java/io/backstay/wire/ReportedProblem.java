@@ -65,6 +65,6 @@ public record ReportedProblem(Kind kind, String found) {
     /** Most of the volume was rewritten with incompressible data (rule U14). */
     REWRITTEN,
     /** An export of a point does not work. */
-    EXPORT_FAILS
+    EXPORT_FAILING
   }
 }

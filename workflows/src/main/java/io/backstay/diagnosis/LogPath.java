@@ -78,10 +78,7 @@ final class LogPath {
 
   private Problem late(String found, Step... steps) {
     return new Problem(
-        Kind.LOG_LATE,
-        Subject.volume(record.volume()),
-        found,
-        Remedy.harmless(Way.SEND_AGAIN, steps));
+        Kind.LOG_LATE, Subject.volume(record.volume()), found, Remedy.harmless(Way.RESEND, steps));
   }
 
   private Optional<Problem> toProxy(Reply.ShippingFacts shipping) {
@@ -130,11 +127,11 @@ final class LogPath {
         .failingSince()
         .map(since ->
             new Problem(
-                Kind.DIFFS_NOT_ACCEPTED,
+                Kind.DIFFS_REJECTED,
                 Subject.volumeAt(record.volume(), delivery.archive()),
                 "sending from %s to %s has been failing since %s%s"
                     .formatted(proxy, delivery.archive(), time(since), why(delivery.trouble())),
-                Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))))
+                Remedy.harmless(Way.RESEND, new Step.Kick(record.volume()))))
         .or(() -> delivery.oldest().filter(this::isLate).map(at -> behind(proxy, delivery, at)));
   }
 
@@ -146,7 +143,7 @@ final class LogPath {
         "delivery to %s is lagging: %s is waiting on %s, and the oldest change is %s old"
             .formatted(delivery.archive(), Plan.bytes(delivery.bytes()), proxy, age(oldest)),
         new Remedy(
-            Way.SEND_AGAIN,
+            Way.RESEND,
             List.of(new Step.Kick(record.volume())),
             "",
             "if the backlog does not shrink, check the disk and server log on %s, the network, and the rate limits for %s"
@@ -155,7 +152,7 @@ final class LogPath {
 
   private Problem refused(String proxy, int diffs) {
     return new Problem(
-        Kind.DIFFS_NOT_ACCEPTED,
+        Kind.DIFFS_REJECTED,
         Subject.volumeAt(record.volume(), proxy),
         "%s is holding diffs that an archive permanently rejected (count: %d); see the server log on %s for the reason"
             .formatted(proxy, diffs, proxy),
@@ -205,7 +202,7 @@ final class LogPath {
                             ? "client writes will block"
                             : "new writes will no longer be backed up"),
                 isStuck
-                    ? Remedy.harmless(Way.SEND_AGAIN, retry(proxies()))
+                    ? Remedy.harmless(Way.RESEND, retry(proxies()))
                     : relief(facts, isWaiting)));
   }
 
@@ -227,13 +224,13 @@ final class LogPath {
   private Remedy relief(Reply.LogFacts facts, boolean isWaiting) {
     if (isKeptForArchives(facts)) return settings(ReleaseOn.PROXY, null);
     return isWaiting
-        ? Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))
+        ? Remedy.harmless(Way.RESEND, new Step.Kick(record.volume()))
         : settings(null, OnLogFull.BLOCK);
   }
 
   private Remedy settings(ReleaseOn releaseOn, OnLogFull onLogFull) {
     return Remedy.harmless(
-        Way.SEND_AGAIN,
+        Way.RESEND,
         new Step.Run(
             new SetVolumeWorkflow.Input(
                 record.volume(), null, releaseOn, null, null, null, null, onLogFull, null)));
@@ -256,7 +253,7 @@ final class LogPath {
                 Subject.server(proxy),
                 "%s will be full in %s because its diffs are waiting to be delivered to %s. Once it is full, the log will accumulate on the storage server"
                     .formatted(proxy, DurationText.text(seconds), String.join(" and ", behind)),
-                Remedy.harmless(Way.SEND_AGAIN, retry(behind))));
+                Remedy.harmless(Way.RESEND, retry(behind))));
   }
 
   /** Unreachable servers must be started first. */

@@ -55,7 +55,7 @@ public final class NewCopyProblems {
                 .formatted(archive);
     return Optional.of(
         new Problem(
-            Problem.Kind.NEW_COPIES,
+            Problem.Kind.REPLICAS_REBUILDING,
             Problem.Subject.server(archive),
             down.get().lastSeen(),
             evidence,

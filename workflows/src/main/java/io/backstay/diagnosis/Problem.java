@@ -28,48 +28,48 @@ public record Problem(
     GROUP_STOPPED(true),
     /** Keys or configuration are missing. */
     GROUP_DAMAGED(true),
-    CATALOG_AWAY(true),
+    CATALOG_UNREACHABLE(true),
     CATALOG_LOST(true),
     /** The catalog's files are older than the copies on other servers (rule J5). */
-    CATALOG_OLD(true),
+    CATALOG_OUTDATED(true),
     /** One of several catalog nodes is unavailable. The catalog works while two voters answer. */
-    NODE_AWAY(false),
+    NODE_UNREACHABLE(false),
     /** A catalog node answers, but its log is damaged or lacks committed changes (rule C11). */
     NODE_BEHIND(false),
     /** Two catalog nodes have different states at the same revision. */
-    NODES_DIFFER(true),
+    NODE_DIVERGED(true),
     /** The clock of a host with a catalog node differs from the others (rule C13). */
-    CLOCK_WRONG(false),
+    CLOCK_SKEWED(false),
     /** The catalog works, but the host that renews certificates is unavailable (rule C16). */
-    FIRST_HOST_AWAY(false),
+    FIRST_HOST_UNREACHABLE(false),
     /** The loss of one host or rack would cost the catalog its majority (rule C8). */
-    VOTERS_TOGETHER(false),
+    VOTERS_NOT_SPREAD(false),
     /** A host that may become the active one cannot send notifications (rule C14). */
     NOTIFY_MISSING(false),
     /** The catalog has several nodes, but only the first host has an operator's key. */
-    KEYS_TOGETHER(false),
+    KEYS_NOT_SPREAD(false),
     /** The server's data has diverged from the group, for example in a rehearsal (rule J3). */
-    OTHER_HISTORY(true),
+    HISTORY_DIVERGED(true),
     /** Two hosts have the same server identity, and the older instance was stopped (rule N6). */
-    SERVER_COPIED(true),
+    SERVER_CLONED(true),
     /** A process has crashed several times, and may do so again (rule G6). */
     SERVER_CRASHING(true),
     /** A background task of a process keeps failing or hangs. */
     TASK_FAILING(false),
-    WORKER_AWAY(true),
+    WORKER_UNREACHABLE(true),
     /** The web console is unavailable. Backups and restores do not depend on it. */
-    GATEWAY_AWAY(false),
-    TEMPORAL_AWAY(true),
-    SUPERVISOR_AWAY(false),
-    STORAGE_AWAY(true),
+    GATEWAY_UNREACHABLE(false),
+    TEMPORAL_UNREACHABLE(true),
+    SUPERVISOR_UNREACHABLE(false),
+    STORAGE_UNREACHABLE(true),
     /** A volume's data is lost, or a storage server has lost all its files. */
     STORAGE_LOST(true),
     /** A storage server's data is older than the backups (rule P3). */
-    STORAGE_OLD(true),
+    STORAGE_OUTDATED(true),
     /** A volume's metadata or log is missing or damaged. */
     STORAGE_DAMAGED(true),
     /** An in-place restore was not completed. */
-    STORAGE_HALF_WAY(true),
+    RESTORE_INCOMPLETE(true),
     /** A volume exists on servers but is missing from the catalog. */
     VOLUME_UNKNOWN(true),
     /** Clients cannot use the volume. */
@@ -91,16 +91,16 @@ public record Problem(
     LOG_FILLING(false),
     /** Changes reach the proxies or an archive later than usual. */
     LOG_LATE(false),
-    STANDBY_AWAY(false),
+    STANDBY_UNREACHABLE(false),
     STANDBY_LOST(false),
-    PROXY_AWAY(true),
+    PROXY_UNREACHABLE(true),
     PROXY_LOST(true),
     PROXY_FILLING(false),
     /** An archive does not accept diffs. */
-    DIFFS_NOT_ACCEPTED(false),
-    ARCHIVE_AWAY(true),
+    DIFFS_REJECTED(false),
+    ARCHIVE_UNREACHABLE(true),
     ARCHIVE_LOST(true),
-    ARCHIVE_OLD(false),
+    ARCHIVE_OUTDATED(false),
     /** The archive has just started and has yet to index a volume with a long history (rule G3). */
     ARCHIVE_INDEXING(false),
     ARCHIVE_DAMAGED(false),
@@ -109,10 +109,10 @@ public record Problem(
     /** An archive has not read all its data for too long (rule Q1). */
     SCRUB_OVERDUE(false),
     /** There is no complete backup yet. */
-    HALF_WAY(false),
-    EXPORT_FAILS(false),
+    BACKUP_INCOMPLETE(false),
+    EXPORT_FAILING(false),
     /** libvirt does not respond on a host with backed-up VMs, so their state is unknown. */
-    LIBVIRT_AWAY(true),
+    LIBVIRT_UNREACHABLE(true),
     /**
      * The group backs up VMs, but a host has some that are neither backed up nor excluded (rule
      * V14).
@@ -121,7 +121,7 @@ public record Problem(
     /** A disk or another part of a VM is neither backed up nor excluded (rule V14). */
     VM_INCOMPLETE(false),
     /** A VM's backups keep running out of scratch space (rule V11). */
-    VM_SCRATCH_SHORT(true),
+    VM_SCRATCH_FULL(true),
     /** The last rehearsal did not boot a VM, or a scheduled one is overdue (rule V17). */
     VM_DRILL_FAILED(false),
     /** Most of the volume was rewritten, as ransomware would do (rule U14). */
@@ -142,11 +142,11 @@ public record Problem(
      */
     SOURCE_MOVED(true),
     /** All copies are in one place. */
-    COPIES_TOGETHER(false),
+    COPIES_NOT_SPREAD(false),
     /**
      * An archive is down, and its volumes get new copies elsewhere, or wait for them (rule Q12).
      */
-    NEW_COPIES(false),
+    REPLICAS_REBUILDING(false),
     /** The disk is full: the server stores nothing new. */
     DISK_FULL(true),
     DISK_FILLING(false),
@@ -174,10 +174,10 @@ public record Problem(
     /** Somebody has overwritten objects in a bucket, or tried to delete them (rule Q9). */
     BUCKET_TAMPERED(true),
     /** A bucket's lifecycle rules expire or freeze objects that points need. */
-    BUCKET_LIFECYCLE(false),
+    BUCKET_LIFECYCLE_UNSAFE(false),
     CERTIFICATE_EXPIRED(false),
     /** The certificate that a gateway shows to browsers expires soon, or has expired. */
-    CONSOLE_CERTIFICATE(false),
+    CONSOLE_CERTIFICATE_EXPIRING(false),
     /** A host's invitation was used with a different key (rule N3). */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);
@@ -188,7 +188,7 @@ public record Problem(
       this.critical = critical;
     }
 
-    /** The name in output, such as "archive-away". */
+    /** The name in output, such as "archive-unreachable". */
     public String word() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
@@ -210,17 +210,17 @@ public record Problem(
       return switch (this) {
         case GROUP_STOPPED,
             GROUP_DAMAGED,
-            CATALOG_AWAY,
+            CATALOG_UNREACHABLE,
             CATALOG_LOST,
-            CATALOG_OLD,
-            NODE_AWAY,
+            CATALOG_OUTDATED,
+            NODE_UNREACHABLE,
             NODE_BEHIND,
-            NODES_DIFFER,
-            OTHER_HISTORY,
+            NODE_DIVERGED,
+            HISTORY_DIVERGED,
             SERVER_CRASHING,
-            WORKER_AWAY,
-            TEMPORAL_AWAY,
-            SUPERVISOR_AWAY,
+            WORKER_UNREACHABLE,
+            TEMPORAL_UNREACHABLE,
+            SUPERVISOR_UNREACHABLE,
             RUN_STUCK,
             DISK_FULL,
             CERTIFICATE_EXPIRED,
@@ -233,7 +233,7 @@ public record Problem(
     /** The finding for a copy in this condition. */
     public static Kind of(Copy.Kind copy, Condition condition) {
       return switch (copy) {
-        case RECORD -> condition == Condition.AWAY ? CATALOG_AWAY : CATALOG_LOST;
+        case RECORD -> condition == Condition.AWAY ? CATALOG_UNREACHABLE : CATALOG_LOST;
         case SOURCE -> ofStorage(condition);
         case LOG ->
             switch (condition) {
@@ -241,14 +241,14 @@ public record Problem(
               case LOST -> STORAGE_DAMAGED;
               case FINE, AWAY, OLD, HALF_WAY -> ofStorage(condition);
             };
-        case STANDBY -> condition == Condition.AWAY ? STANDBY_AWAY : STANDBY_LOST;
-        case SPOOL -> condition == Condition.AWAY ? PROXY_AWAY : PROXY_LOST;
+        case STANDBY -> condition == Condition.AWAY ? STANDBY_UNREACHABLE : STANDBY_LOST;
+        case SPOOL -> condition == Condition.AWAY ? PROXY_UNREACHABLE : PROXY_LOST;
         case ARCHIVE ->
             switch (condition) {
-              case AWAY -> ARCHIVE_AWAY;
+              case AWAY -> ARCHIVE_UNREACHABLE;
               case LOST -> ARCHIVE_LOST;
-              case OLD -> ARCHIVE_OLD;
-              case HALF_WAY -> HALF_WAY;
+              case OLD -> ARCHIVE_OUTDATED;
+              case HALF_WAY -> BACKUP_INCOMPLETE;
               case FINE, DAMAGED -> ARCHIVE_DAMAGED;
             };
       };
@@ -256,9 +256,9 @@ public record Problem(
 
     private static Kind ofStorage(Condition condition) {
       return switch (condition) {
-        case AWAY -> STORAGE_AWAY;
-        case OLD -> STORAGE_OLD;
-        case HALF_WAY -> STORAGE_HALF_WAY;
+        case AWAY -> STORAGE_UNREACHABLE;
+        case OLD -> STORAGE_OUTDATED;
+        case HALF_WAY -> RESTORE_INCOMPLETE;
         case DAMAGED -> STORAGE_DAMAGED;
         case FINE, LOST -> STORAGE_LOST;
       };
@@ -366,10 +366,10 @@ public record Problem(
   /** Whether the cause is an unreachable server, which is reported as a separate problem. */
   public boolean isOfServer() {
     return switch (kind) {
-      case STORAGE_AWAY,
-          STANDBY_AWAY,
-          PROXY_AWAY,
-          ARCHIVE_AWAY,
+      case STORAGE_UNREACHABLE,
+          STANDBY_UNREACHABLE,
+          PROXY_UNREACHABLE,
+          ARCHIVE_UNREACHABLE,
           SERVER_CRASHING,
           DISK_FULL,
           POOL_UNAVAILABLE,
@@ -385,7 +385,7 @@ public record Problem(
    */
   public boolean blocksOtherRepairs() {
     return on.volume().isEmpty()
-        && (kind == Kind.CATALOG_AWAY
+        && (kind == Kind.CATALOG_UNREACHABLE
             || remedy.steps().stream().anyMatch(Step.Up.class::isInstance));
   }
 

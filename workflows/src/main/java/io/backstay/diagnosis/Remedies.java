@@ -37,7 +37,7 @@ record Remedies(Evidence evidence, Site site) {
     Way way = choice.way();
     return switch (way) {
       case RECOVER_CATALOG, RESTART, WAIT -> new Remedy(way, site.start(from.server()), "", "");
-      case SEND_AGAIN ->
+      case RESEND ->
           new Remedy(
               way,
               List.of(new Step.Kick(volume())),
@@ -79,7 +79,7 @@ record Remedies(Evidence evidence, Site site) {
                   : "writes from the last few seconds before the failure",
               "");
       case RESTORE -> restore(way, from);
-      case NOTHING_LEFT ->
+      case UNRECOVERABLE ->
           fetch()
               .orElseGet(() ->
                   new Remedy(
@@ -87,7 +87,7 @@ record Remedies(Evidence evidence, Site site) {
                       List.of(),
                       "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
                       ""));
-      case REPLACE, REBUILD, BY_HAND ->
+      case REPLACE, REBUILD, MANUAL ->
           throw new IllegalArgumentException(way + " does not apply to a copy");
     };
   }

@@ -27,7 +27,7 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   /** A remedy that must be performed manually. */
   public static Remedy byHand(String task, Step... then) {
     return new Remedy(
-        Way.BY_HAND,
+        Way.MANUAL,
         Stream.concat(Stream.of(new Step.ByHand(task)), Stream.of(then)).toList(),
         "",
         "");

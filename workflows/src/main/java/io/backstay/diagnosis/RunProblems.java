@@ -29,7 +29,7 @@ public final class RunProblems {
             .ifPresent(trouble ->
                 problems.add(
                     new Problem(
-                        Kind.WORKER_AWAY,
+                        Kind.WORKER_UNREACHABLE,
                         Subject.server(worker),
                         "%s is not processing Temporal tasks: %s".formatted(worker, trouble),
                         Remedy.byHand(

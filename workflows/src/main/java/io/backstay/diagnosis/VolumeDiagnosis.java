@@ -102,7 +102,7 @@ public final class VolumeDiagnosis {
                 Kind.SCHEDULE_LATE,
                 Subject.schedule(record.volume(), late.schedule()),
                 late.what(),
-                Remedy.harmless(Way.SEND_AGAIN, new Step.Run(renewal(late)))));
+                Remedy.harmless(Way.RESEND, new Step.Run(renewal(late)))));
     if (lateness.isKnown())
       for (String archive : record.copies())
         unscheduled(archive, lateness.schedules())
@@ -124,7 +124,7 @@ public final class VolumeDiagnosis {
                 "other programs may have written to %s before %s, and it has not been compared with %s since. The comparison starts automatically"
                     .formatted(record.device(), since, archive),
                 Remedy.harmless(
-                    Way.SEND_AGAIN,
+                    Way.RESEND,
                     new Step.Run(
                         new VerifySourceWorkflow.Input(
                             record.volume(), record.unlessPrimary(archive), null)))));
@@ -218,7 +218,8 @@ public final class VolumeDiagnosis {
               && problems.stream()
                   .anyMatch(other ->
                       !steps.isEmpty() && other.remedy().steps().equals(steps)
-                          || problem.kind() == Kind.HALF_WAY && other.kind() == Kind.HALF_WAY);
+                          || problem.kind() == Kind.BACKUP_INCOMPLETE
+                              && other.kind() == Kind.BACKUP_INCOMPLETE);
       if (!isTreated) problems.add(problem);
     }
     return problems;
@@ -351,8 +352,8 @@ public final class VolumeDiagnosis {
               Remedy.byHand(
                   "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retain set %1$s --help"
                       .formatted(record.volume())));
-      case EXPORT_FAILS ->
-          told(Kind.EXPORT_FAILS, server, trouble, Remedy.byHand("close the export"));
+      case EXPORT_FAILING ->
+          told(Kind.EXPORT_FAILING, server, trouble, Remedy.byHand("close the export"));
       case DETACHED -> Optional.empty();
       // These are already reported as conditions of the copies.
       case RESTORING,
@@ -487,7 +488,7 @@ public final class VolumeDiagnosis {
   private Problem together(Placement.Together found) {
     String volume = record.volume();
     return new Problem(
-        Kind.COPIES_TOGETHER,
+        Kind.COPIES_NOT_SPREAD,
         Subject.volume(volume),
         found.words(),
         Remedy.harmless(

@@ -9,7 +9,7 @@ public enum Way {
   /** Restart a server. */
   RESTART,
   /** Resend the missing data, which the log or a proxy still has. */
-  SEND_AGAIN,
+  RESEND,
   /** Re-add the volume with its existing data and log. */
   ADOPT,
   /** Make the standby the target; clients have written the same data to it (rule R8). */
@@ -28,7 +28,7 @@ public enum Way {
   ACCEPT_LOSS,
   /** The source is lost: restore the newest point. */
   RESTORE,
-  NOTHING_LEFT,
+  UNRECOVERABLE,
 
   // The following do not apply to a copy of a volume:
   /** Start a server without its previous files. */
@@ -36,7 +36,7 @@ public enum Way {
   /** Rebuild the missing shards in a pool of disks. */
   REBUILD,
   /** An operator must do something that cannot be automated. */
-  BY_HAND;
+  MANUAL;
 
   /** The name in output, such as "hash-backup". */
   public String word() {
@@ -46,10 +46,10 @@ public enum Way {
   /** Whether this remedy may lose data permanently, and so needs an operator's approval. */
   public boolean needsApproval() {
     return switch (this) {
-      case SWITCH_TARGET, ACCEPT_LOSS, RESTORE, NOTHING_LEFT, REPLACE -> true;
+      case SWITCH_TARGET, ACCEPT_LOSS, RESTORE, UNRECOVERABLE, REPLACE -> true;
       case RECOVER_CATALOG,
           RESTART,
-          SEND_AGAIN,
+          RESEND,
           ADOPT,
           REPLICATE,
           FINISH,
@@ -57,7 +57,7 @@ public enum Way {
           HASH_BACKUP,
           FULL_BACKUP,
           REBUILD,
-          BY_HAND ->
+          MANUAL ->
           false;
     };
   }

@@ -45,7 +45,7 @@ public final class Ways {
     if (ways.condition == Condition.FINE) throw new IllegalArgumentException(finding + " is fine");
     List<RuledOut> ruledOut = new ArrayList<>();
     for (Way way : Way.values()) {
-      if (way == Way.NOTHING_LEFT && ways.isLogInTheWay())
+      if (way == Way.UNRECOVERABLE && ways.isLogInTheWay())
         return choose(all, all.all(Kind.LOG).findFirst().orElseThrow());
       switch (ways.answer(way)) {
         case Answer.Works(Copy from) -> {
@@ -70,7 +70,7 @@ public final class Ways {
       case RECOVER_CATALOG -> record(NOT_WHOLE);
       case RESTART ->
           condition == Condition.AWAY ? new Answer.Works(finding) : record(Set.of(Condition.AWAY));
-      case SEND_AGAIN -> sendAgain();
+      case RESEND -> sendAgain();
       case ADOPT ->
           finding.kind() == Kind.STANDBY && condition == Condition.LOST
               ? new Answer.Works(finding)
@@ -86,8 +86,8 @@ public final class Ways {
       case ACCEPT_LOSS ->
           isLog(Condition.OLD) ? with(Kind.SOURCE, "and this method needs that data") : keepOld();
       case RESTORE -> restore();
-      case NOTHING_LEFT -> new Answer.Works(finding);
-      case REPLACE, REBUILD, BY_HAND -> NOT_FOR_THIS;
+      case UNRECOVERABLE -> new Answer.Works(finding);
+      case REPLACE, REBUILD, MANUAL -> NOT_FOR_THIS;
     };
   }
 

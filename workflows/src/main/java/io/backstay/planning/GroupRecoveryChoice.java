@@ -21,7 +21,10 @@ import java.util.function.Predicate;
 /** Sorts the findings of a diagnosis by the procedure that repairs them. */
 public final class GroupRecoveryChoice {
   private static final Set<Problem.Kind> UNREACHABLE =
-      Set.of(Problem.Kind.STORAGE_AWAY, Problem.Kind.PROXY_AWAY, Problem.Kind.ARCHIVE_AWAY);
+      Set.of(
+          Problem.Kind.STORAGE_UNREACHABLE,
+          Problem.Kind.PROXY_UNREACHABLE,
+          Problem.Kind.ARCHIVE_UNREACHABLE);
 
   /** Keeps the plan far below Temporal's limit for a payload. */
   private static final int REMAINING_MAX = 100;

@@ -89,7 +89,7 @@ record PointLookup(ServerCalls calls) {
     try {
       return new Found(first, find(first, volume, wanted));
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.POINT_NOT_REACHABLE)) throw e;
+      if (!RefusalFailure.isOf(e, RefusalCode.POINT_NOT_FOUND)) throw e;
       for (String other : there)
         try {
           if (!other.equals(first)) return new Found(other, find(other, volume, wanted));
@@ -109,7 +109,7 @@ record PointLookup(ServerCalls calls) {
     return newest;
   }
 
-  /** If there is no such point, fails with {@code point-not-reachable} and lists nearby points. */
+  /** If there is no such point, fails with {@code point-not-found} and lists nearby points. */
   ChosenPoint find(String archive, String volume, Wanted wanted) {
     try {
       return PointChoice.find(

@@ -36,7 +36,7 @@ record ProcedureChoice(
         yield isGap ? forGap : Procedure.ALL_ARCHIVES_LOST;
       }
       case REPLICATE -> {
-        if (way == Way.NOTHING_LEFT) yield Procedure.ALL_ARCHIVES_LOST;
+        if (way == Way.UNRECOVERABLE) yield Procedure.ALL_ARCHIVES_LOST;
         if (isGap) yield forGap;
         yield isPrimary ? Procedure.PRIMARY_DATA_LOST : Procedure.REPLICA_DATA_LOST;
       }

@@ -138,7 +138,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
             copy.server().equals(record().primary()),
             diagnosis.hasLostDiffs(copy.server()));
     String from = choice.from().server();
-    boolean isReceiving = choice.way() == Way.SEND_AGAIN && diagnosis.isReceiving(from);
+    boolean isReceiving = choice.way() == Way.RESEND && diagnosis.isReceiving(from);
     if (isReceiving && copy.kind() != Copy.Kind.ARCHIVE)
       return plan(Procedure.STORAGE_DATA_LOST, RecoveryAction.AWAIT_PROXY, cause(copy, from), null);
     Optional<String> damage = diagnosis.damage(from);
@@ -153,7 +153,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
     Optional<RunInput<?>> run = firstRun(remedy);
     RecoveryAction action =
         switch (remedy.way()) {
-          case SEND_AGAIN -> RecoveryAction.RESEND;
+          case RESEND -> RecoveryAction.RESEND;
           case ACCEPT_LOSS -> RecoveryAction.ACCEPT_LOSS;
           default -> run.map(RecoveryAction::of).orElse(RecoveryAction.FAIL);
         };

@@ -120,7 +120,7 @@ public record BucketChoice(CatalogView view, Map<String, Reply.Volumes> heard) {
    * Adapts a failed search for a point to a bucket. The usual advice is about the archive's points.
    */
   public static RefusedException explained(RefusedException failure, String volume, String bucket) {
-    if (failure.refusal().code() != RefusalCode.POINT_NOT_REACHABLE) return failure;
+    if (failure.refusal().code() != RefusalCode.POINT_NOT_FOUND) return failure;
     return new RefusedException(
         failure
             .refusal()

@@ -108,7 +108,7 @@ public record ForEachPlan(
    */
   public Refusal refusal(Map<String, String> failed) {
     return Refusal.of(
-            RefusalCode.SOME_FAILED,
+            RefusalCode.PARTIAL_FAILURE,
             "%d of %d failed"
                 .formatted(failed.size(), Math.max(failed.size(), runs.size() + missing.size())))
         .attempted("%s for %s".formatted(run, volume))

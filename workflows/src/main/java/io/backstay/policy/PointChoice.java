@@ -62,7 +62,7 @@ public final class PointChoice {
   /**
    * Selects the point at an archive, fetching only the points needed for the choice (rule G1).
    *
-   * @throws RefusedException {@code point-not-reachable}
+   * @throws RefusedException {@code point-not-found}
    */
   public static <E extends Exception> ChosenPoint find(
       String volume, Wanted wanted, Pages<E> archive)
@@ -89,7 +89,7 @@ public final class PointChoice {
 
   /**
    * @param points all points, or as many as the choice needs
-   * @throws RefusedException {@code point-not-reachable}
+   * @throws RefusedException {@code point-not-found}
    */
   public static ChosenPoint choose(String volume, List<Point> points, Wanted wanted)
       throws RefusedException {
@@ -221,6 +221,6 @@ public final class PointChoice {
   private static Refusing refused(String message, String found) {
     return next ->
         new RefusedException(
-            Refusal.of(RefusalCode.POINT_NOT_REACHABLE, message).found(found).next(next));
+            Refusal.of(RefusalCode.POINT_NOT_FOUND, message).found(found).next(next));
   }
 }

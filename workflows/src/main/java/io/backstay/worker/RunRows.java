@@ -104,9 +104,9 @@ final class RunRows {
 
   private String found(RunKey run, StuckRun.Cause cause) {
     return switch (cause) {
-      case TASKS_FAIL -> "its workflow task keeps failing: " + lastFailure(run);
-      case NOBODY_POLLS -> "no worker is polling its task queue";
-      case NOBODY_TAKES_IT ->
+      case TASKS_FAILING -> "its workflow task keeps failing: " + lastFailure(run);
+      case NO_POLLERS -> "no worker is polling its task queue";
+      case NOT_PICKED_UP ->
           "no worker is picking it up; it may be pinned to a worker version in Temporal";
       case PAUSED -> "one of its activities is paused in Temporal";
     };
@@ -246,12 +246,12 @@ final class RunRows {
   private Set<StuckRun.Cause> flags(DescribeWorkflowExecutionResponse described) {
     Set<StuckRun.Cause> flags = EnumSet.noneOf(StuckRun.Cause.class);
     if (described.getPendingWorkflowTask().getAttempt() >= TASK_ATTEMPTS_FAILING) {
-      flags.add(StuckRun.Cause.TASKS_FAIL);
+      flags.add(StuckRun.Cause.TASKS_FAILING);
     }
     String queue = described.getExecutionConfig().getTaskQueue().getName();
-    if (!polled.computeIfAbsent(queue, this::isPolled)) flags.add(StuckRun.Cause.NOBODY_POLLS);
+    if (!polled.computeIfAbsent(queue, this::isPolled)) flags.add(StuckRun.Cause.NO_POLLERS);
     if (flags.isEmpty() && isWaiting(described.getPendingWorkflowTask()))
-      flags.add(StuckRun.Cause.NOBODY_TAKES_IT);
+      flags.add(StuckRun.Cause.NOT_PICKED_UP);
     if (described.getPendingActivitiesList().stream().anyMatch(PendingActivityInfo::getPaused))
       flags.add(StuckRun.Cause.PAUSED);
     return flags;

@@ -24,7 +24,7 @@ class RunProblemsTest {
     assertThat(problems(false, true))
         .singleElement()
         .satisfies(problem -> {
-          assertThat(problem.kind()).isEqualTo(Problem.Kind.WORKER_AWAY);
+          assertThat(problem.kind()).isEqualTo(Problem.Kind.WORKER_UNREACHABLE);
           assertThat(problem.on().server()).contains("w1");
         });
   }

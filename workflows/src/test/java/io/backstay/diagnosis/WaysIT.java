@@ -72,7 +72,7 @@ class WaysIT {
 
   private static void whatIsAwayIsNeverTakenForLost(Conditions all, Map<Copy, Choice> choices) {
     choices.forEach((copy, choice) -> {
-      boolean gaveUp = choice.way() == Way.NOTHING_LEFT;
+      boolean gaveUp = choice.way() == Way.UNRECOVERABLE;
       if (copy.kind() == Kind.ARCHIVE)
         require(
             !gaveUp || !isAnyUnreachable(all, RECORD, SOURCE, LOG, SPOOL, A0, A1), all, choices);
@@ -162,7 +162,7 @@ class WaysIT {
     assertThat(choice.way()).isEqualTo(Way.HASH_BACKUP);
     assertThat(choice.ruledOut())
         .extracting(Choice.RuledOut::way)
-        .containsExactly(Way.SEND_AGAIN, Way.REPLICATE);
+        .containsExactly(Way.RESEND, Way.REPLICATE);
   }
 
   /** A hash backup would lose the points in between. */
@@ -180,8 +180,7 @@ class WaysIT {
     Map<Copy, Condition> all =
         Map.of(SOURCE, Condition.LOST, LOG, Condition.LOST, A0, Condition.FINE);
     for (Copy copy : List.of(SOURCE, LOG)) {
-      assertThat(Ways.choose(new Conditions(all, Set.of("a0")), copy).way())
-          .isEqualTo(Way.SEND_AGAIN);
+      assertThat(Ways.choose(new Conditions(all, Set.of("a0")), copy).way()).isEqualTo(Way.RESEND);
       assertThat(Ways.choose(new Conditions(all, Set.of()), copy).way()).isEqualTo(Way.RESTORE);
     }
   }

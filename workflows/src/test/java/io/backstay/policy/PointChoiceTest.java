@@ -54,7 +54,7 @@ class PointChoiceTest {
     try {
       throw new AssertionError("taken: " + PointChoice.choose("vol0", points, wanted));
     } catch (RefusedException e) {
-      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
       return e.refusal();
     }
   }

@@ -78,9 +78,9 @@ class CommonSnapshotRunsIT {
 
   @Test
   void clocksThatDifferFailTheRunAtOnce() throws Exception {
-    refuseReleaseAtS1(RefusalCode.CLOCK_DOUBT);
+    refuseReleaseAtS1(RefusalCode.CLOCK_SKEW);
 
-    assertThat(group.refused(BOTH).code()).isEqualTo(RefusalCode.CLOCK_DOUBT);
+    assertThat(group.refused(BOTH).code()).isEqualTo(RefusalCode.CLOCK_SKEW);
     assertThat(steps("HoldWrites")).hasSize(2);
   }
 

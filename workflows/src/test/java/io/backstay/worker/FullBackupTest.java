@@ -103,7 +103,13 @@ class FullBackupTest {
   @ParameterizedTest
   @EnumSource(
       value = RefusalCode.class,
-      names = {"SOURCE_CHANGED", "SOURCE_SHORTER", "WRONG_STATE", "DIFFERENT_INPUT", "WRONG_GROUP"})
+      names = {
+        "SOURCE_CHANGED",
+        "SOURCE_TOO_SMALL",
+        "WRONG_STATE",
+        "INPUT_MISMATCH",
+        "WRONG_GROUP"
+      })
   void aRefusalByTheStorageEndsTheRun(RefusalCode code) throws Exception {
     Refusal given = new Refusal(code, "no", "back up", "a change", "look");
     group.servers.refuse((server, command) -> command instanceof Command.Start, given);

@@ -154,9 +154,7 @@ class InterruptionIT {
       assertThat(failed.refusal().code())
           .as(name)
           .isIn(
-              RefusalCode.ALREADY_EXISTS,
-              RefusalCode.UNKNOWN_VOLUME,
-              RefusalCode.POINT_NOT_REACHABLE);
+              RefusalCode.ALREADY_EXISTS, RefusalCode.UNKNOWN_VOLUME, RefusalCode.POINT_NOT_FOUND);
       assertThat(group.servers.reservations()).as(name).isEmpty();
     }
 

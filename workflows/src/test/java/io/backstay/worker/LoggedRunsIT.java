@@ -274,7 +274,7 @@ class LoggedRunsIT {
   void anApplyMayNameATimeAndIsStrictAboutIt() throws Exception {
     Instant of2 = group.servers.points("log0").get(2).time();
     assertThat(group.refused(apply(null, of2.minusSeconds(5), null)).code())
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(group.completed(apply(null, of2, null), ApplyWorkflow.Result.class).gid())
         .isEqualTo(2);
   }

@@ -166,7 +166,7 @@ class NewCopyRunsIT {
     lookAfter(Duration.ZERO);
     List.of("a1", "a2", "a3").forEach(group.servers::stop);
 
-    assertThat(lookAfter(HOUR).waitingFor(Reason.MOST_AWAY)).isEqualTo(2);
+    assertThat(lookAfter(HOUR).waitingFor(Reason.MAJORITY_UNREACHABLE)).isEqualTo(2);
     assertThat(group.runs.last(AUTOMATIC)).isEmpty();
     assertThat(repairNow().copied()).hasSize(2);
   }

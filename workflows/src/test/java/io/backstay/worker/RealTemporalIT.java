@@ -219,7 +219,7 @@ class RealTemporalIT {
       group.servers.holdStill();
       Started first = group.runs.start(INPUT);
       group.until(() -> group.servers.operations("s0").size() == 1);
-      group.servers.refuseOperations(Refusal.of(RefusalCode.SOURCE_SHORTER, "the disk is gone"));
+      group.servers.refuseOperations(Refusal.of(RefusalCode.SOURCE_TOO_SMALL, "the disk is gone"));
       assertThat(group.await(first.run())).isInstanceOf(Outcome.Failed.class);
       group.servers.resume();
       temporal(
@@ -443,9 +443,9 @@ class RealTemporalIT {
           "--input",
           "{\"volume\":\"vol0\"}");
       group.until(() -> rows(group).size() == 1);
-      assertThat(rows(group).getFirst().flags()).containsExactly(StuckRun.Cause.NOBODY_POLLS);
+      assertThat(rows(group).getFirst().flags()).containsExactly(StuckRun.Cause.NO_POLLERS);
       assertThat(group.runs.describe("lost").row().flags())
-          .containsExactly(StuckRun.Cause.NOBODY_POLLS);
+          .containsExactly(StuckRun.Cause.NO_POLLERS);
     }
   }
 

@@ -58,7 +58,7 @@ class RecoverGroupRunsIT {
 
   private static Problem down(String server) {
     return new Problem(
-        Problem.Kind.ARCHIVE_AWAY,
+        Problem.Kind.ARCHIVE_UNREACHABLE,
         Problem.Subject.server(server),
         "connection refused",
         Remedy.byHand("start it"));
@@ -138,7 +138,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.LOG_LATE,
             Problem.Subject.volumeAt("log0", "s0"),
             "refused",
-            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log0")));
+            Remedy.harmless(Way.RESEND, new Step.Kick("log0")));
     group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
 
     assertThat(group.completed(attend(), Result.class).needsOperator()).isFalse();
@@ -151,7 +151,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.LOG_LATE,
             Problem.Subject.volumeAt("log9", "s0"),
             "refused",
-            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log9"))));
+            Remedy.harmless(Way.RESEND, new Step.Kick("log9"))));
 
     Result result = group.completed(attend(), Result.class);
 
@@ -186,7 +186,7 @@ class RecoverGroupRunsIT {
               Problem.Kind.LOG_LATE,
               Problem.Subject.volumeAt("log" + i, "s0"),
               "x".repeat(300),
-              Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("log" + i))));
+              Remedy.harmless(Way.RESEND, new Step.Kick("log" + i))));
 
     assertThat(Cbor.json().writeValueAsBytes(GroupRecoveryChoice.plan(problems)).length)
         .isLessThan(100_000);

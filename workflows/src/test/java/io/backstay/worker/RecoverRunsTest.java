@@ -73,7 +73,7 @@ class RecoverRunsTest {
           if (isBackup) group.servers.beginSession("log0", 1, 0);
           return isBackup;
         },
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
+        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
     assertThat(recover("log0").gid()).as("the proven point").isNotNull();
   }
 

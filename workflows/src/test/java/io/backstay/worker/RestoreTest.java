@@ -118,7 +118,7 @@ class RestoreTest {
     Refusal refused =
         group.refused(
             new VerifyRestoreWorkflow.Input("log0", null, quiet.plusSeconds(30), null, null, null));
-    assertThat(refused.code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(refused.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(refused.found()).contains("before: gid 1 at").contains("after: gid 2 at");
   }
 
@@ -136,13 +136,13 @@ class RestoreTest {
   @Test
   void anUnreachablePointIsRefusedWithItsNeighbours() throws Exception {
     Refusal byGid = group.refused(of(5L, null, null));
-    assertThat(byGid.code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(byGid.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(byGid.found()).startsWith("before: gid 1 at 2026-").endsWith("; after: none");
     Refusal byTime = group.refused(of(null, Instant.parse("2026-11-21T09:30:00Z"), null));
-    assertThat(byTime.code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(byTime.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(byTime.next()).contains("--max-gap");
     assertThat(group.refused(of(null, null, "before-upgrade")).code())
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -260,8 +260,8 @@ class RestoreTest {
   void aPointThatIsGoneBeforeItCouldBeHeldEndsTheRun() throws Exception {
     group.servers.refuse(
         (_, command) -> command instanceof Command.TakeHold,
-        Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "it is gone"));
-    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        Refusal.of(RefusalCode.POINT_NOT_FOUND, "it is gone"));
+    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(group.servers.journal()).doesNotContain("a0 Start", "a0 ReleaseHold");
   }
 

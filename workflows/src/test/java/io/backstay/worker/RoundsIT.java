@@ -49,7 +49,7 @@ class RoundsIT {
     group.servers.refuse(
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
+        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
     var backup = new HashBackupWorkflow.Input("log0", null, null);
 
     ForEachVolumeWorkflow.Result round =
@@ -61,7 +61,7 @@ class RoundsIT {
         .containsInstanceOf(Outcome.Completed.class);
     assertThat(group.refused(backup).code())
         .as("a backup that an operator starts")
-        .isEqualTo(RefusalCode.LOG_UNBROKEN);
+        .isEqualTo(RefusalCode.LOG_INTACT);
   }
 
   @Test

@@ -139,7 +139,7 @@ class SwitchTargetRunsIT {
     group.servers.refuse(
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
+        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
     assertThat(change("s1", false).gid()).isNull();
     assertThat(record("c0").storage()).isEqualTo("s1");
   }

@@ -202,7 +202,7 @@ class VolumeRunsIT {
     assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 1L)).code())
         .isEqualTo(RefusalCode.NEWEST_POINT);
     assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 9L)).code())
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }
 }

@@ -97,7 +97,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
 
   private static String fate(ClearEffect effect) {
     return switch (effect.data()) {
-      case STAYS -> "stays in " + effect.path();
+      case KEPT -> "stays in " + effect.path();
       case RENAMED ->
           "kept; the file %s is renamed, or deleted if it was never written to"
               .formatted(effect.path());

@@ -274,8 +274,7 @@ final class LoneCommands {
               .toList();
       if (points.isEmpty())
         throw new RefusedException(
-            Refusal.of(
-                    RefusalCode.POINT_NOT_REACHABLE, "the bucket has no usable point of " + volume)
+            Refusal.of(RefusalCode.POINT_NOT_FOUND, "the bucket has no usable point of " + volume)
                 .next(next));
       if (which.isNewest()) {
         StoredPoint newest = points.getLast();

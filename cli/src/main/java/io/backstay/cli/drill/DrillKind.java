@@ -13,7 +13,7 @@ enum DrillKind {
   ARCHIVE_LOST("a0", "servers/a0", "archive-lost"),
   PROXY_LOST("p0", "servers/p0", "proxy-lost"),
   CATALOG_LOST("c0", "servers/c0", "catalog-lost"),
-  TEMPORAL_LOST("temporal", "temporal/state.db", "temporal-away"),
+  TEMPORAL_LOST("temporal", "temporal/state.db", "temporal-unreachable"),
   /** The storage loses the volume's metadata but keeps the data and the log. */
   METADATA_LOST("s0", "servers/s0/storage/volumes/drill/metadata", "storage-damaged"),
   /** The volume's data is lost. The client is paused, because its writes would be lost too. */

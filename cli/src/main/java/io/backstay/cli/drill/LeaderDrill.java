@@ -20,7 +20,7 @@ import java.util.function.Consumer;
 record LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   static final String KIND = "leader-lost";
 
-  private static final String FINDING = Problem.Kind.NODE_AWAY.word();
+  private static final String FINDING = Problem.Kind.NODE_UNREACHABLE.word();
 
   Drill.Result run(String release) throws IOException, InterruptedException, RefusedException {
     ThreeHosts hosts = ThreeHosts.start(group, say);

@@ -100,7 +100,7 @@ class CheckTest {
             report(
                 List.of(
                     problem(Problem.Kind.CERTIFICATE_EXPIRED, "its certificate ends in 10 days"),
-                    problem(Problem.Kind.ARCHIVE_AWAY, "connection refused"),
+                    problem(Problem.Kind.ARCHIVE_UNREACHABLE, "connection refused"),
                     problem(Problem.Kind.DISK_FILLING, "the disk is nearly full")),
                 volume(3)));
     assertThat(health.level()).isEqualTo(Level.CRITICAL);
@@ -129,7 +129,7 @@ class CheckTest {
     Health.AgesMax ages =
         new Health.AgesMax(Optional.of(Duration.ofDays(1)), Optional.of(Duration.ofDays(2)));
     StatusReport report =
-        report(List.of(problem(Problem.Kind.ARCHIVE_AWAY, "no answer")), volume(100_000));
+        report(List.of(problem(Problem.Kind.ARCHIVE_UNREACHABLE, "no answer")), volume(100_000));
     assertThat(Health.of(report, List.of("vol0"), ages).level()).isEqualTo(Level.WARNING);
     assertThat(Health.of(report, List.of("vol0"), ages).findings()).hasSize(1);
   }

@@ -29,8 +29,8 @@ class DoctorTextTest {
           NOW,
           List.of(
               new Finding(
-                  "archive-away/a0",
-                  "archive-away",
+                  "archive-unreachable/a0",
+                  "archive-unreachable",
                   Optional.empty(),
                   Optional.of("a0"),
                   Optional.of(NOW),
@@ -65,7 +65,7 @@ class DoctorTextTest {
         .containsExactly(
             "1 finding",
             "",
-            "a0: archive-away since " + Quantity.time(NOW),
+            "a0: archive-unreachable since " + Quantity.time(NOW),
             "  found: a0 does not answer",
             "  not:   replicate: no other archive has it",
             "  first: mount its disk",
@@ -87,7 +87,7 @@ class DoctorTextTest {
   void commandsTargetTheNamedGroup() {
     Problem problem =
         new Problem(
-            Problem.Kind.ARCHIVE_AWAY,
+            Problem.Kind.ARCHIVE_UNREACHABLE,
             Problem.Subject.server("a0"),
             "a0 does not answer",
             Remedy.harmless(

@@ -47,7 +47,7 @@ class ServerRepairsTest {
 
   private static Problem problem(String server, Remedy remedy) {
     return new Problem(
-        Problem.Kind.ARCHIVE_AWAY,
+        Problem.Kind.ARCHIVE_UNREACHABLE,
         Problem.Subject.server(server),
         "its directory is empty",
         remedy);
@@ -95,11 +95,11 @@ class ServerRepairsTest {
   void transfersThatFailedWhileAServerWasUnreachableAreRetried() throws Exception {
     Problem late =
         new Problem(
-            Problem.Kind.DIFFS_NOT_ACCEPTED,
+            Problem.Kind.DIFFS_REJECTED,
             new Problem.Subject(
                 Optional.of("v"), Optional.of("a0"), Optional.empty(), Optional.empty()),
             "connection refused",
-            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("v")));
+            Remedy.harmless(Way.RESEND, new Step.Kick("v")));
     assertThat(plan(false, found(late))).isEmpty();
     assertThat(GroupRecoveryChoice.plan(List.of(late, late, away("a0", UP))).stalled().names())
         .containsExactly("v");

@@ -74,7 +74,7 @@ class CrashLoopsTest {
   }
 
   private static List<Problem> away(String server) {
-    return List.of(problem(Kind.ARCHIVE_AWAY, server, new Step.Up(List.of())));
+    return List.of(problem(Kind.ARCHIVE_UNREACHABLE, server, new Step.Up(List.of())));
   }
 
   @Test
@@ -145,7 +145,7 @@ class CrashLoopsTest {
             .archives(List.of("a0"))
             .primary("a0")
             .build();
-    var late = List.of(problem(Kind.DIFFS_NOT_ACCEPTED, "a0", new Step.Kick("vol0")));
+    var late = List.of(problem(Kind.DIFFS_REJECTED, "a0", new Step.Kick("vol0")));
 
     assertThat(loops(crashes("a0", 3, 1, Cause.SIGNAL)).explain(record, late))
         .singleElement()

@@ -193,7 +193,7 @@ class SurveyIT {
                   time)
               .take();
       assertThat(report.problems())
-          .filteredOn(one -> one.kind() == Problem.Kind.CONSOLE_CERTIFICATE)
+          .filteredOn(one -> one.kind() == Problem.Kind.CONSOLE_CERTIFICATE_EXPIRING)
           .hasSize(days > 14 ? 0 : 1);
     }
   }

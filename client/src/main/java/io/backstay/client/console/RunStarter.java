@@ -156,7 +156,7 @@ public record RunStarter(
       return new FullBackupWorkflow.Input(volume, null, null);
     if (record.log().isPresent() && isLogSent(record))
       throw new RefusedException(
-          Refusal.of(RefusalCode.LOG_UNBROKEN, "the volume is backed up continuously")
+          Refusal.of(RefusalCode.LOG_INTACT, "the volume is backed up continuously")
               .attempted("back up " + volume)
               .found("its log has no gap")
               .next("to keep this moment, take a snapshot instead"));

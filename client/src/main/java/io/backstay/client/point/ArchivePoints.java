@@ -93,7 +93,7 @@ public final class ArchivePoints {
   }
 
   /**
-   * @throws RefusedException {@code point-not-reachable}
+   * @throws RefusedException {@code point-not-found}
    */
   public ChosenPoint choose(PointChoice.Wanted wanted)
       throws RefusedException, IOException, InterruptedException {

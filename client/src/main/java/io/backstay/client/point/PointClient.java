@@ -92,7 +92,7 @@ public final class PointClient {
    * Finds a point as a restore would. If the primary archive is unreachable or behind, another one
    * is chosen.
    *
-   * @throws RefusedException {@code point-not-reachable} if there is no such point
+   * @throws RefusedException {@code point-not-found} if there is no such point
    */
   public FoundPoint find(String volume, WhichPoint which, String archive)
       throws RefusedException, IOException, InterruptedException {

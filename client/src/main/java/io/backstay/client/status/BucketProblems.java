@@ -155,7 +155,7 @@ record BucketProblems(String bucket, SortedMap<String, BucketFacts> byArchive, I
           "%s has %s in cold storage, which a restore cannot read"
               .formatted(bucket, ServerPool.count(cold, "object")));
     return problem(
-        Problem.Kind.BUCKET_LIFECYCLE,
+        Problem.Kind.BUCKET_LIFECYCLE_UNSAFE,
         evidence,
         "remove these rules, because new points need old objects, and move cold objects back. Then: backstay bucket check "
             + bucket);

@@ -39,14 +39,14 @@ final class CrashLoops {
 
   private static final Set<Kind> AWAY =
       Set.of(
-          Kind.CATALOG_AWAY,
-          Kind.NODE_AWAY,
-          Kind.STORAGE_AWAY,
-          Kind.PROXY_AWAY,
-          Kind.ARCHIVE_AWAY,
-          Kind.WORKER_AWAY,
-          Kind.GATEWAY_AWAY,
-          Kind.TEMPORAL_AWAY);
+          Kind.CATALOG_UNREACHABLE,
+          Kind.NODE_UNREACHABLE,
+          Kind.STORAGE_UNREACHABLE,
+          Kind.PROXY_UNREACHABLE,
+          Kind.ARCHIVE_UNREACHABLE,
+          Kind.WORKER_UNREACHABLE,
+          Kind.GATEWAY_UNREACHABLE,
+          Kind.TEMPORAL_UNREACHABLE);
 
   private final UnaryOperator<String> logs;
   private final Instant now;

@@ -11,7 +11,7 @@ import java.util.Optional;
  * A problem formatted for output (docs/schemas/doctor.json).
  *
  * @param id identifier that is stable for as long as the failure lasts
- * @param kind what is affected and how, such as {@code archive-away}
+ * @param kind what is affected and how, such as {@code archive-unreachable}
  * @param volume empty if the problem affects a whole server
  * @param since when the server last responded
  * @param way the kind of remedy, see {@link io.backstay.diagnosis.Way}

@@ -64,7 +64,7 @@ record MachineProblems(
 
   private Problem silent(String storage, String trouble) {
     return new Problem(
-        Problem.Kind.LIBVIRT_AWAY,
+        Problem.Kind.LIBVIRT_UNREACHABLE,
         Problem.Subject.server(storage),
         "the VMs on %s cannot be listed or backed up: %s".formatted(view.hostOf(storage), trouble),
         Remedy.byHand(
@@ -144,7 +144,7 @@ record MachineProblems(
       Problem.Subject subject, MachineFacts machine, MachineFacts.ScratchShortage shortage) {
     long mebibytes = Math.ceilDiv(shortage.neededBytes(), 1 << 20);
     return new Problem(
-        Problem.Kind.VM_SCRATCH_SHORT,
+        Problem.Kind.VM_SCRATCH_FULL,
         subject,
         "the last %d backups of VM %s ran out of scratch space in %s. It needs up to %s, on a file system that keeps as much again, or 16 GiB, free"
             .formatted(

@@ -63,7 +63,7 @@ record NodeProblems(
         .findFirst()
         .map(leader ->
             new Problem(
-                Kind.CATALOG_AWAY,
+                Kind.CATALOG_UNREACHABLE,
                 CATALOG,
                 "another node follows the leader %s, but this machine cannot reach it"
                     .formatted(leader.name()),
@@ -75,7 +75,7 @@ record NodeProblems(
     if (status.leader().isEmpty() || voting >= status.voters()) return Optional.empty();
     return Optional.of(
         new Problem(
-            Kind.VOTERS_TOGETHER,
+            Kind.VOTERS_NOT_SPREAD,
             CATALOG,
             "the catalog has only %d of its %d voters, so the loss of one would stop it"
                 .formatted(voting, status.voters()),
@@ -101,7 +101,7 @@ record NodeProblems(
             + " 'backstay catalog recover%s'"
                 .formatted(silent.isEmpty() ? "" : " --lost " + String.join(",", silent));
     return new Problem(
-        Kind.CATALOG_AWAY,
+        Kind.CATALOG_UNREACHABLE,
         CATALOG,
         "the catalog has no leader, so nothing can be changed and no backup run starts. Continuous backup and restores still work. It needs two of its three voters%s"
             .formatted(
@@ -152,7 +152,7 @@ record NodeProblems(
         .filter(node -> !hashes.getOrDefault(node.name(), right).equals(right))
         .map(node ->
             new Problem(
-                Kind.NODES_DIFFER,
+                Kind.NODE_DIVERGED,
                 Subject.server(node.name()),
                 "the state of %s at %s differs from that of the other nodes"
                     .formatted(node.name(), leader.get().mark().orElseThrow()),
@@ -173,7 +173,7 @@ record NodeProblems(
         .filter(node -> NodeFacts.isClockWrong(node.name(), offsets))
         .map(node ->
             new Problem(
-                Kind.CLOCK_WRONG,
+                Kind.CLOCK_SKEWED,
                 Subject.server(node.name()),
                 "the clock of %s differs by more than 5 minutes from those of the other nodes, so that host can neither lead nor run Temporal"
                     .formatted(node.host()),
@@ -198,7 +198,7 @@ record NodeProblems(
         LocalDate.ofInstant(report.time().plus(Duration.ofDays(days.get())), ZoneOffset.UTC);
     return Optional.of(
         new Problem(
-            Kind.FIRST_HOST_AWAY,
+            Kind.FIRST_HOST_UNREACHABLE,
             CATALOG,
             "host %s has the group's keys, so no certificate is renewed and no host can join while it is away. The first certificate expires on %s"
                 .formatted(status.firstHost(), day),
@@ -234,7 +234,7 @@ record NodeProblems(
         .findFirst()
         .map(place ->
             new Problem(
-                Kind.VOTERS_TOGETHER,
+                Kind.VOTERS_NOT_SPREAD,
                 CATALOG,
                 "%d of the catalog's voters are in %s. Its loss would stop all changes, schedules and backup runs"
                     .formatted(place.getValue(), place.getKey()),
@@ -261,7 +261,7 @@ record NodeProblems(
     if (all.isEmpty() || all.stream().anyMatch(own -> own.operators() > 1)) return Optional.empty();
     return Optional.of(
         new Problem(
-            Kind.KEYS_TOGETHER,
+            Kind.KEYS_NOT_SPREAD,
             CATALOG,
             "only %s has an operator's key. Without that host, schedules continue, but nobody can start a run"
                 .formatted(status.firstHost()),
@@ -277,7 +277,7 @@ record NodeProblems(
             .filter(host -> !host.equals(status.firstHost()))
             .collect(Collectors.joining(" "));
     return new Problem(
-        Kind.VOTERS_TOGETHER,
+        Kind.VOTERS_NOT_SPREAD,
         CATALOG,
         "'catalog add' was interrupted, so the catalog still depends on " + status.firstHost(),
         Remedy.byHand(

@@ -185,8 +185,8 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         isMissing
             ? new FullBackupWorkflow.Input(volume.name(), null, null)
             : new HashBackupWorkflow.Input(volume.name(), null, null);
-    String command = Remedy.harmless(Way.BY_HAND, new Step.Run(backup)).command(directory(first()));
-    String kind = isMissing ? "no-point" : "point-old";
+    String command = Remedy.harmless(Way.MANUAL, new Step.Run(backup)).command(directory(first()));
+    String kind = isMissing ? "point-missing" : "point-outdated";
     return Health.about(volume, Health.AgesMax.DEFAULT).stream()
         .filter(one -> one.level() != Health.Level.UNKNOWN)
         .map(one ->
@@ -199,7 +199,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
                     Optional.empty(),
                     Optional.empty(),
                     List.of(one.problem()),
-                    Way.BY_HAND.word(),
+                    Way.MANUAL.word(),
                     false,
                     Optional.empty(),
                     Optional.of(command),

@@ -30,13 +30,13 @@ record PoolProblems(List<ServerPool> pools, UnaryOperator<Problem> typed) {
   /** What a volume suffers while one of its archives stores nothing. */
   private static final Set<Kind> SYMPTOMS =
       Set.of(
-          Kind.ARCHIVE_AWAY,
-          Kind.ARCHIVE_OLD,
-          Kind.DIFFS_NOT_ACCEPTED,
+          Kind.ARCHIVE_UNREACHABLE,
+          Kind.ARCHIVE_OUTDATED,
+          Kind.DIFFS_REJECTED,
           Kind.LOG_LATE,
           Kind.RUN_BLOCKED,
           Kind.DISK_FULL,
-          Kind.HALF_WAY);
+          Kind.BACKUP_INCOMPLETE);
 
   static PoolProblems of(List<StatusReport.Server> servers, Host host) {
     return new PoolProblems(

@@ -33,14 +33,14 @@ import java.util.stream.Stream;
 final class ServerProblems {
   private static final List<Kind> MAIN_FIRST =
       List.of(
-          Kind.CATALOG_AWAY,
-          Kind.STORAGE_AWAY,
-          Kind.ARCHIVE_AWAY,
-          Kind.PROXY_AWAY,
-          Kind.TEMPORAL_AWAY,
-          Kind.NODE_AWAY,
-          Kind.WORKER_AWAY,
-          Kind.GATEWAY_AWAY);
+          Kind.CATALOG_UNREACHABLE,
+          Kind.STORAGE_UNREACHABLE,
+          Kind.ARCHIVE_UNREACHABLE,
+          Kind.PROXY_UNREACHABLE,
+          Kind.TEMPORAL_UNREACHABLE,
+          Kind.NODE_UNREACHABLE,
+          Kind.WORKER_UNREACHABLE,
+          Kind.GATEWAY_UNREACHABLE);
 
   private static final Step UP = new Step.Up(List.of());
 
@@ -82,8 +82,8 @@ final class ServerProblems {
       silent.add(
           new Silent(
               HostFacts.TEMPORAL,
-              Kind.TEMPORAL_AWAY,
-              Kind.TEMPORAL_AWAY,
+              Kind.TEMPORAL_UNREACHABLE,
+              Kind.TEMPORAL_UNREACHABLE,
               temporal.pid(),
               temporal.since(),
               temporal.trouble().orElse("it does not answer")));
@@ -92,8 +92,8 @@ final class ServerProblems {
         silent.add(
             new Silent(
                 server.name(),
-                isNode(server) ? Kind.NODE_AWAY : away(server.role()),
-                isNode(server) ? Kind.NODE_AWAY : lost(server.role()),
+                isNode(server) ? Kind.NODE_UNREACHABLE : away(server.role()),
+                isNode(server) ? Kind.NODE_UNREACHABLE : lost(server.role()),
                 server.pid(),
                 server.since(),
                 server.trouble().orElse("it does not answer")));
@@ -112,12 +112,12 @@ final class ServerProblems {
 
   private static Kind away(Role role) {
     return switch (role) {
-      case CATALOG -> Kind.CATALOG_AWAY;
-      case STORAGE -> Kind.STORAGE_AWAY;
-      case PROXY -> Kind.PROXY_AWAY;
-      case ARCHIVE -> Kind.ARCHIVE_AWAY;
-      case GATEWAY -> Kind.GATEWAY_AWAY;
-      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
+      case CATALOG -> Kind.CATALOG_UNREACHABLE;
+      case STORAGE -> Kind.STORAGE_UNREACHABLE;
+      case PROXY -> Kind.PROXY_UNREACHABLE;
+      case ARCHIVE -> Kind.ARCHIVE_UNREACHABLE;
+      case GATEWAY -> Kind.GATEWAY_UNREACHABLE;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_UNREACHABLE;
     };
   }
 
@@ -127,8 +127,8 @@ final class ServerProblems {
       case STORAGE -> Kind.STORAGE_LOST;
       case PROXY -> Kind.PROXY_LOST;
       case ARCHIVE -> Kind.ARCHIVE_LOST;
-      case GATEWAY -> Kind.GATEWAY_AWAY;
-      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
+      case GATEWAY -> Kind.GATEWAY_UNREACHABLE;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_UNREACHABLE;
     };
   }
 
@@ -249,7 +249,7 @@ final class ServerProblems {
     if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
       all.add(
           new Problem(
-              Kind.SUPERVISOR_AWAY,
+              Kind.SUPERVISOR_UNREACHABLE,
               Subject.server(HostFacts.SUPERVISOR),
               "no supervisor is running, so servers that crash will not be restarted",
               Remedy.harmless(Way.RESTART, UP)));
@@ -296,7 +296,7 @@ final class ServerProblems {
   /** Says what the loss of a voter means. */
   private Problem withMajority(Problem problem) {
     boolean isVoter =
-        problem.kind() == Kind.NODE_AWAY
+        problem.kind() == Kind.NODE_UNREACHABLE
             && report.catalog().filter(nodes -> nodes.leader().isPresent()).stream()
                 .flatMap(nodes -> nodes.nodes().stream())
                 .anyMatch(node -> node.name().equals(problem.about()) && node.role().votes());
@@ -335,12 +335,12 @@ final class ServerProblems {
                     "none of the servers on %s is responding (%s): %s"
                         .formatted(host, names, main.evidence().getFirst())),
                 each.stream()
-                    .filter(one -> one.kind() == Kind.NODE_AWAY)
+                    .filter(one -> one.kind() == Kind.NODE_UNREACHABLE)
                     .flatMap(one -> one.evidence().stream().skip(1)))
             .toList(),
         main.remedy(),
         List.of(),
-        main.kind() == Kind.CATALOG_AWAY ? afterTakeover(otherwise) : otherwise);
+        main.kind() == Kind.CATALOG_UNREACHABLE ? afterTakeover(otherwise) : otherwise);
   }
 
   /** Without the first host, no per-volume command works. The takeover recovers all volumes. */
@@ -404,7 +404,7 @@ final class ServerProblems {
                     .formatted(local.catalog().host()))
             : new Remedy(Way.REPLACE, steps, "", "");
     return new Problem(
-        Kind.CATALOG_OLD,
+        Kind.CATALOG_OUTDATED,
         Subject.server(catalog),
         "the data on %s is older than the copies on %s, or has diverged from them: %s"
             .formatted(
@@ -419,7 +419,7 @@ final class ServerProblems {
     boolean keepsAside =
         server.role() == Role.ARCHIVE || server.role().isStateless() || isNode(server);
     return new Problem(
-        Kind.OTHER_HISTORY,
+        Kind.HISTORY_DIVERGED,
         Subject.server(server.name()),
         "the data on %s has diverged from the rest of the group, for example during a recovery rehearsal: %s"
             .formatted(server.name(), words(server)),
@@ -450,7 +450,7 @@ final class ServerProblems {
         .stream()
         .map(copy ->
             new Problem(
-                Kind.SERVER_COPIED,
+                Kind.SERVER_CLONED,
                 Subject.server(copy.server()),
                 Optional.of(copy.stopped()),
                 List.of(
@@ -489,7 +489,7 @@ final class ServerProblems {
       String host = other.get().address();
       // For a copied server, the advice is text from the report, which that host could forge.
       return there.with(
-          there.kind() == Kind.SERVER_COPIED
+          there.kind() == Kind.SERVER_CLONED
               ? Remedy.byHand("run 'backstay doctor' on " + host).losing(ONLY_THERE)
               : there.remedy().on(host));
     }
@@ -503,7 +503,7 @@ final class ServerProblems {
       if (missing.get().isCopy())
         return problem(
             one,
-            Kind.SERVER_COPIED,
+            Kind.SERVER_CLONED,
             found,
             Remedy.byHand(why.next()).losing(ONLY_THERE),
             List.of());
@@ -511,7 +511,7 @@ final class ServerProblems {
           ? problem(one, one.away(), found, unmounted(one.name()), List.of())
           : problem(
               one,
-              missing.get().isOld() ? Kind.CATALOG_OLD : one.lost(),
+              missing.get().isOld() ? Kind.CATALOG_OUTDATED : one.lost(),
               found,
               replaced(one, otherwise),
               List.of());
@@ -536,7 +536,7 @@ final class ServerProblems {
         one.away(),
         String.join("; ", evidence),
         new Remedy(
-            isForeign(one) || host(one.name()).isPresent() ? Way.BY_HAND : Way.RESTART,
+            isForeign(one) || host(one.name()).isPresent() ? Way.MANUAL : Way.RESTART,
             starting(one),
             "",
             ""),
@@ -565,7 +565,7 @@ final class ServerProblems {
   /** One command covers all lost servers, because none can start until the loss is confirmed. */
   private Remedy replaced(Silent one, List<Problem.IfGone> otherwise) {
     String loses =
-        one.away() == Kind.CATALOG_AWAY
+        one.away() == Kind.CATALOG_UNREACHABLE
             ? "any changes made in the last few seconds before the failure"
             : otherwise.stream()
                 .filter(gone -> !gone.remedy().loses().isEmpty())
@@ -686,7 +686,7 @@ final class ServerProblems {
         .filter(end -> end.minus(CONSOLE_CERTIFICATE_MIN).isBefore(report.time()))
         .map(end ->
             new Problem(
-                Kind.CONSOLE_CERTIFICATE,
+                Kind.CONSOLE_CERTIFICATE_EXPIRING,
                 Subject.server(gateway.name()),
                 "the certificate of the console on %s %s at %s"
                     .formatted(

@@ -37,7 +37,7 @@ public record ClearEffect(
     List<Refusal> obstacles) {
   /** What happens to the data in the volume. */
   public enum Fate {
-    STAYS,
+    KEPT,
     /** Backstay created the data file, and keeps it under another name. */
     RENAMED,
     /** The data file is deleted after 7 days, or when the disk is full. */
@@ -99,7 +99,7 @@ public record ClearEffect(
   private static Fate data(Servers servers, ProtectionRecord record, boolean deleteData)
       throws RefusedException, IOException, InterruptedException {
     if (record.retired().isPresent()) return Fate.RELEASED;
-    if (record.kind() == VolumeKind.PLAIN || Names.isSetAside(record.volume())) return Fate.STAYS;
+    if (record.kind() == VolumeKind.PLAIN || Names.isSetAside(record.volume())) return Fate.KEPT;
     String own;
     try {
       own =
@@ -110,7 +110,7 @@ public record ClearEffect(
       return Fate.UNKNOWN;
     }
     boolean isOwn = own.equals(record.device());
-    if (!isOwn) return Fate.STAYS;
+    if (!isOwn) return Fate.KEPT;
     return deleteData ? Fate.DELETED : Fate.RENAMED;
   }
 }

@@ -223,26 +223,26 @@ class CatalogStatusTest {
     assertThat(status().nodes())
         .extracting(Node::state)
         .containsExactly(State.DOWN, State.ELECTING, State.DOWN);
-    assertOnlyProblem(Kind.CATALOG_AWAY, "those on h0, h2 are unavailable");
+    assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "those on h0, h2 are unavailable");
   }
 
   @Test
   void differentStatesAtOneRevisionAreReported() {
     c1.stateHash = "other";
-    assertOnlyProblem(Kind.NODES_DIFFER, "the state of c1");
+    assertOnlyProblem(Kind.NODE_DIVERGED, "the state of c1");
   }
 
   @Test
   void theClockThatDiffersFromTheMajorityIsWrong() {
     c2.clock = NOW.plus(Duration.ofMinutes(6));
-    assertOnlyProblem(Kind.CLOCK_WRONG, "the clock of h2");
+    assertOnlyProblem(Kind.CLOCK_SKEWED, "the clock of h2");
   }
 
   @Test
   void twoVotersInOneRackAreReported() {
     for (String name : List.of("c0", "c2"))
       nodes.put(name, nodes.get(name).withLabels(Map.of("rack", "r1")));
-    assertOnlyProblem(Kind.VOTERS_TOGETHER, "2 of the catalog's voters are in rack r1");
+    assertOnlyProblem(Kind.VOTERS_NOT_SPREAD, "2 of the catalog's voters are in rack r1");
   }
 
   @Test
@@ -254,24 +254,24 @@ class CatalogStatusTest {
   @Test
   void aSingleOperatorKeyIsReported() {
     answers.values().forEach(answer -> answer.operators = 1);
-    assertOnlyProblem(Kind.KEYS_TOGETHER, "only h0 has an operator's key");
+    assertOnlyProblem(Kind.KEYS_NOT_SPREAD, "only h0 has an operator's key");
   }
 
   @Test
   void noRecoveryIsAdvisedWhileANodeFollowsALeader() {
     answers.remove("c0");
-    assertOnlyProblem(Kind.CATALOG_AWAY, "this machine cannot reach it");
+    assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "this machine cannot reach it");
   }
 
   @Test
   void aLeaderThatDiffersFromBothFollowersIsTheOneToRepair() {
     c0.stateHash = "other";
-    assertOnlyProblem(Kind.NODES_DIFFER, "the state of c0");
+    assertOnlyProblem(Kind.NODE_DIVERGED, "the state of c0");
   }
 
   @Test
   void aMissingVoterIsAProblem() {
     c0.voters = List.of("c0@1", "c1@1");
-    assertOnlyProblem(Kind.VOTERS_TOGETHER, "only 2 of its 3 voters");
+    assertOnlyProblem(Kind.VOTERS_NOT_SPREAD, "only 2 of its 3 voters");
   }
 }

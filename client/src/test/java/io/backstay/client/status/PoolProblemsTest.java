@@ -160,12 +160,12 @@ class PoolProblemsTest {
             .explain(
                 VOL0,
                 List.of(
-                    at(Kind.ARCHIVE_AWAY, "a0", kick),
-                    at(Kind.DIFFS_NOT_ACCEPTED, "a0", kick),
-                    at(Kind.DIFFS_NOT_ACCEPTED, "a1", kick)));
+                    at(Kind.ARCHIVE_UNREACHABLE, "a0", kick),
+                    at(Kind.DIFFS_REJECTED, "a0", kick),
+                    at(Kind.DIFFS_REJECTED, "a1", kick)));
     assertThat(found)
         .extracting(Problem::id)
-        .containsExactly("pool-unavailable/vol0/a0", "diffs-not-accepted/vol0/a1");
+        .containsExactly("pool-unavailable/vol0/a0", "diffs-rejected/vol0/a1");
     assertThat(found.getFirst().isOfServer()).as("doctor shows it only once").isTrue();
   }
 

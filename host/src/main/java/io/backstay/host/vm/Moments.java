@@ -207,7 +207,7 @@ final class Moments {
     silent.forEach((archive, why) -> found.add("%s was not used: %s".formatted(archive, why)));
     return new RefusedException(
         Refusal.of(
-                RefusalCode.POINT_NOT_REACHABLE,
+                RefusalCode.POINT_NOT_FOUND,
                 "no moment%s has a restore point for every disk of %s"
                     .formatted(order.at().map(at -> " until " + at).orElse(""), volumes.prefix()))
             .found(found.isEmpty() ? "no points" : String.join("; ", found))

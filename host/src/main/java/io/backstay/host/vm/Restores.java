@@ -124,7 +124,7 @@ final class Restores {
   private static RestoreJob same(RestoreJob job, MachineOrder order) throws RefusedException {
     if (job.order().equals(order)) return job;
     throw new RefusedException(
-        RefusalCode.DIFFERENT_INPUT, "this run has prepared a different restore");
+        RefusalCode.INPUT_MISMATCH, "this run has prepared a different restore");
   }
 
   /** A rehearsal changes nothing that lasts, so the permission to read the points is enough. */

@@ -141,7 +141,7 @@ class KnownHostsTest {
     assertThat(lost.kind()).isEqualTo(Problem.Kind.ARCHIVE_LOST);
     assertThat(lost.remedy().host()).contains("h2");
     assertThat(lost.remedy().typedThere().command()).isEqualTo("backstay up --replace a1");
-    assertThat(about("a1").kind()).isEqualTo(Problem.Kind.ARCHIVE_AWAY);
+    assertThat(about("a1").kind()).isEqualTo(Problem.Kind.ARCHIVE_UNREACHABLE);
   }
 
   @Test

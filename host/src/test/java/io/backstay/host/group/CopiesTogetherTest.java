@@ -82,7 +82,7 @@ class CopiesTogetherTest {
         new Evidence("c0", Condition.FINE, record, Map.of(), Map.of(), Instant.EPOCH);
     return new VolumeDiagnosis(evidence, Site.UNKNOWN)
         .problems(Lateness.NONE, Placement.of(catalog)).stream()
-            .filter(one -> one.kind() == Problem.Kind.COPIES_TOGETHER)
+            .filter(one -> one.kind() == Problem.Kind.COPIES_NOT_SPREAD)
             .map(Problem::line)
             .toList();
   }

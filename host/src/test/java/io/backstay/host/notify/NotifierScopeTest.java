@@ -53,7 +53,7 @@ class NotifierScopeTest {
         Optional.of(server),
         Optional.empty(),
         List.of("no answer"),
-        "by-hand",
+        "manual",
         false,
         Optional.empty(),
         Optional.empty(),

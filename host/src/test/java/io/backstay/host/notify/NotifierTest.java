@@ -40,7 +40,7 @@ class NotifierTest {
   private static Finding finding(String id) {
     return new Finding(
         id,
-        "archive-away",
+        "archive-unreachable",
         Optional.empty(),
         Optional.of("a0"),
         Optional.empty(),

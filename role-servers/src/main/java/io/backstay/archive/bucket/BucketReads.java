@@ -176,7 +176,7 @@ record BucketReads(
         .orElseThrow(() ->
             new RefusedException(
                 Refusal.of(
-                        RefusalCode.POINT_NOT_REACHABLE,
+                        RefusalCode.POINT_NOT_FOUND,
                         "%s has no point of %s with gid %d".formatted(name(), record.volume(), gid))
                     .next(
                         "backstay point list %s --archive %s".formatted(record.volume(), name()))));

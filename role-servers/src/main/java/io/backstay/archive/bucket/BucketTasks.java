@@ -43,7 +43,7 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
         bucket.requireWritable();
         if (at.points().of(before).newest().isEmpty())
           throw new RefusedException(
-              Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "there is nothing to replicate")
+              Refusal.of(RefusalCode.POINT_NOT_FOUND, "there is nothing to replicate")
                   .attempted("upload %s to %s".formatted(before.volume(), work.bucket()))
                   .next("backstay backup full " + before.volume()));
       }

@@ -405,7 +405,7 @@ public final class OpenExports {
             export.trouble().stream()
                 .map(trouble -> "its export %s: %s".formatted(export.name(), trouble)))
         .reduce((one, other) -> one + "; " + other)
-        .map(found -> new ReportedProblem(ReportedProblem.Kind.EXPORT_FAILS, found));
+        .map(found -> new ReportedProblem(ReportedProblem.Kind.EXPORT_FAILING, found));
   }
 
   private ExportFacts facts(ExportEntry entry) {

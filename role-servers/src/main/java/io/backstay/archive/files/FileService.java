@@ -238,7 +238,7 @@ public final class FileService {
     try {
       Optional<String> problem =
           isImage ? sendImage(reader, open) : onOwnThread(() -> copy(reader, open));
-      exit = problem.isEmpty() ? 0 : RefusalCode.SOME_FAILED.exitCode();
+      exit = problem.isEmpty() ? 0 : RefusalCode.PARTIAL_FAILURE.exitCode();
     } catch (RefusedException e) {
       exit = e.refusal().code().exitCode();
       throw e;

@@ -250,10 +250,11 @@ final class HashBackupIntake {
     if (lost || !sameLog || !histories.leadOn(open.volume(), session, recipe.gid())) return;
     if (isDoubted(open.volume()))
       throw new RefusedException(
-          RefusalCode.OTHER_LOG, "the archive's copy differs from the source: starting a new log");
+          RefusalCode.LOG_DIVERGED,
+          "the archive's copy differs from the source: starting a new log");
     HashBackupDraft.giveUp(store.directory(open.volume()));
     throw new RefusedException(
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log")
+        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log")
             .attempted("hash backup of " + open.volume())
             .found("the log has no gap since the newest point, dated " + end.time())
             .next("to check the archive's data: backstay verify %s".formatted(open.volume())));

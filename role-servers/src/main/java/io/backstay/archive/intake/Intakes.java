@@ -213,7 +213,8 @@ public final class Intakes {
               .found("this archive's next gid is %d".formatted(volume.nextGid())));
     if (at.histories().isContradicted(open.volume(), origin.begin()))
       throw new RefusedException(
-          Refusal.of(RefusalCode.SOURCE_OLD, "the archive already has newer writes from this log")
+          Refusal.of(
+                  RefusalCode.SOURCE_OUTDATED, "the archive already has newer writes from this log")
               .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
               .found("a different cut with the same gid, or later cuts"));
     boolean other =
@@ -222,7 +223,7 @@ public final class Intakes {
             || !open.isReplica() && isOvertaken(volume, origin);
     if (!other) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.OTHER_LOG, "the archive has a different log for this volume")
+        Refusal.of(RefusalCode.LOG_DIVERGED, "the archive has a different log for this volume")
             .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
             .found(volume.sessions().toString())
             .next(

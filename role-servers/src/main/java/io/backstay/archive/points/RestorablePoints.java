@@ -244,7 +244,7 @@ public final class RestorablePoints {
             .map(Object::toString)
             .collect(Collectors.joining(", "));
     throw new RefusedException(
-        Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "there is no point with gid %d".formatted(gid))
+        Refusal.of(RefusalCode.POINT_NOT_FOUND, "there is no point with gid %d".formatted(gid))
             .attempted("%s of %s".formatted(attempted, volume))
             .found(near.isEmpty() ? "no restore points" : "the nearest points have gids " + near)
             .next("see 'backstay point list " + volume + "'"));

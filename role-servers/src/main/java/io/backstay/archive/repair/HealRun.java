@@ -136,7 +136,7 @@ final class HealRun {
   /** Healing cannot repair a diff that has lost its checksums or all its data. */
   private RefusedException incomplete(List<LeftOutDiff> missing) {
     return new RefusedException(
-        Refusal.of(RefusalCode.SOME_FAILED, "some diffs are missing or completely unreadable")
+        Refusal.of(RefusalCode.PARTIAL_FAILURE, "some diffs are missing or completely unreadable")
             .attempted("heal %s using data from %s".formatted(volume, work.from()))
             .found(
                 "healed: %d blocks of 64 KiB; %s"

@@ -102,7 +102,7 @@ public final class CommonCut {
    * clock has passed the point's time, so that the time is true here too (rule M4).
    *
    * @param common wall-clock time of the point, not before the start of the hold
-   * @throws RefusedException {@code unknown-operation} if the hold has ended; {@code clock-doubt}
+   * @throws RefusedException {@code unknown-operation} if the hold has ended; {@code clock-skew}
    */
   public void release(Instant common) throws RefusedException, InterruptedException {
     Instant steady = common.minus(time.set());
@@ -197,7 +197,7 @@ public final class CommonCut {
 
   private RefusedException clockBehind(Duration behind) {
     return new RefusedException(
-        Refusal.of(RefusalCode.CLOCK_DOUBT, "the clocks of the storage servers differ too much")
+        Refusal.of(RefusalCode.CLOCK_SKEW, "the clocks of the storage servers differ too much")
             .attempted("give the snapshot of %s the same time as the others".formatted(volume))
             .found(
                 "its host's clock is at least %d ms behind; the limit is %d ms"

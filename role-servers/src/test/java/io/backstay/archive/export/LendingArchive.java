@@ -93,6 +93,6 @@ final class LendingArchive implements Points {
 
   private static void require(String volume, long gid) throws RefusedException {
     if (!volume.equals("vol0") || gid != 7)
-      throw new RefusedException(RefusalCode.POINT_NOT_REACHABLE, "there is no such point");
+      throw new RefusedException(RefusalCode.POINT_NOT_FOUND, "there is no such point");
   }
 }

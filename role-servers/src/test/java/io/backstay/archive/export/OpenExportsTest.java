@@ -178,7 +178,7 @@ class OpenExportsTest {
   @Test
   void exportingAMissingPointLeavesNothingBehind() throws Exception {
     assertThat(refusal(new Command.OpenExport("vol0", 8, "x", true)))
-        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
     assertThat(names()).isEmpty();
     assertThat(ownDirectories()).isEmpty();
   }

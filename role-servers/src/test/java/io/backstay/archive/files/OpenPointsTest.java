@@ -21,7 +21,7 @@ class OpenPointsTest {
   private int mounts;
 
   private OpenPoints.Opened mount(String volume, long gid) throws RefusedException {
-    if (gid < 0) throw new RefusedException(RefusalCode.POINT_NOT_REACHABLE, "no such point");
+    if (gid < 0) throw new RefusedException(RefusalCode.POINT_NOT_FOUND, "no such point");
     mounts++;
     open.add(gid);
     return new OpenPoints.Opened() {

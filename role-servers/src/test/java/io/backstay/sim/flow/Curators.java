@@ -143,7 +143,7 @@ final class Curators {
     StoredRun run = retain(volume, archive);
     // While the clocks differ too much, no point expires (rule T3).
     if (run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == RefusalCode.CLOCK_DOUBT) return;
+        && refusal.code() == RefusalCode.CLOCK_SKEW) return;
     done(run, WorkResult.Retained.class);
     // There may be newer points by now.
     long newest = staying.stream().reduce(0L, Math::max);

@@ -156,7 +156,7 @@ final class Movers {
   private boolean backUp(FlowVolume volume, String storage) throws InterruptedException {
     String archive = volume.record().primary();
     StoredRun run = operators.hash(volume, storage, archive);
-    if (isRefused(run, RefusalCode.LOG_UNBROKEN)) return true;
+    if (isRefused(run, RefusalCode.LOG_INTACT)) return true;
     if (isRefused(run, RefusalCode.NEEDS_FULL_BACKUP))
       run = operators.backUp(volume, storage, archive);
     return run.outcome().orElseThrow() instanceof SimulationResult.Done(WorkResult.BackedUp done)

@@ -36,7 +36,6 @@ final class Operators {
           RefusalCode.VERSION_CONFLICT,
           RefusalCode.BAD_INPUT,
           RefusalCode.GRANT_REQUIRED,
-          RefusalCode.OUTSIDE_ROOTS,
           RefusalCode.TARGET_CHANGED,
           RefusalCode.NOT_EMPTY,
           RefusalCode.TOO_SMALL,
@@ -282,7 +281,7 @@ final class Operators {
   private void requireThere(StoredRun run, FlowVolume volume, String archive, long gid) {
     boolean gone =
         run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-            && refusal.code() == RefusalCode.POINT_NOT_REACHABLE;
+            && refusal.code() == RefusalCode.POINT_NOT_FOUND;
     if (gone && !promises.mayBeGone(archive, volume, gid))
       throw new Violation(
           "3",

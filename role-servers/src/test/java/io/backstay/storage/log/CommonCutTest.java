@@ -135,7 +135,7 @@ class CommonCutTest extends CutsGround {
   void aClockThatIsFarBehindIsRefused() throws Exception {
     Instant common = cut.hold().plusSeconds(1);
 
-    assertThat(refusal(() -> cut.release(common))).isEqualTo(RefusalCode.CLOCK_DOUBT);
+    assertThat(refusal(() -> cut.release(common))).isEqualTo(RefusalCode.CLOCK_SKEW);
   }
 
   @Test

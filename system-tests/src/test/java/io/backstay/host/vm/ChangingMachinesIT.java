@@ -218,14 +218,14 @@ class ChangingMachinesIT {
     group.backstay("vm", "add", "tight", "--scratch-limit", "1M").fitting("vm-add");
 
     assertThat(group.refused("backup", "full", "tight-vda")).contains("scratch space");
-    assertThat(group.findings()).doesNotContain("vm-scratch-short");
+    assertThat(group.findings()).doesNotContain("vm-scratch-full");
     group.refused("backup", "full", "tight-vda");
-    assertThat(group.findings()).contains("vm-scratch-short");
+    assertThat(group.findings()).contains("vm-scratch-full");
 
     group
         .backstay("vm", "add", "tight", "--scratch-limit", "100M", "--schedule", "1d")
         .fitting("vm-add");
-    assertThat(group.findings()).doesNotContain("vm-scratch-short");
+    assertThat(group.findings()).doesNotContain("vm-scratch-full");
   }
 
   @Test

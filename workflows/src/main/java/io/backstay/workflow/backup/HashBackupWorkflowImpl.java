@@ -37,7 +37,7 @@ public final class HashBackupWorkflowImpl implements HashBackupWorkflow {
       // An operator who asks for a backup is told why there is none. A schedule or a recovery
       // only needs the volume to be protected, so for them this is not a failure.
       boolean isChild = Workflow.getInfo().getParentWorkflowId().isPresent();
-      if (!isChild || !RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
+      if (!isChild || !RefusalFailure.isOf(e, RefusalCode.LOG_INTACT)) throw e;
       steps.notes().over();
       return new Result(input.volume(), null, null, 0, 0, 0, true);
     }

@@ -130,7 +130,7 @@ public final class NewCopyChoice {
     String why =
         "%d of %d archives do not answer, so the network may be at fault; if they are really lost, run 'backstay repair start'"
             .formatted(away, all);
-    return (volume, _, _) -> Optional.of(new Wait(volume, Reason.MOST_AWAY, why));
+    return (volume, _, _) -> Optional.of(new Wait(volume, Reason.MAJORITY_UNREACHABLE, why));
   }
 
   /**

@@ -8,13 +8,13 @@ import io.backstay.workflow.core.RunSteps;
  * Then it proves that backups work again.
  *
  * <pre>
- * finding                               method in RecoveryProcedures
- * storage-, proxy-, archive-away        serverDown
- * log-overflow                          logOverflow
- * storage-lost, -old, -damaged          storageDataLost
- * archive-damaged: a gap in the diffs   proxyDataLost
- * archive-lost, -old                    replicaDataLost, primaryDataLost or allArchivesLost
- * archive-damaged: bad stored data      damagedData
+ * finding                                 method in RecoveryProcedures
+ * storage-, proxy-, archive-unreachable   serverDown
+ * log-overflow                            logOverflow
+ * storage-lost, -outdated, -damaged       storageDataLost
+ * archive-damaged: a gap in the diffs     proxyDataLost
+ * archive-lost, -outdated                 replicaDataLost, primaryDataLost or allArchivesLost
+ * archive-damaged: bad stored data        damagedData
  * </pre>
  */
 public final class RecoverWorkflowImpl implements RecoverWorkflow {

@@ -215,7 +215,7 @@ final class RecoverySteps {
       // Other points may remain damaged even though the newest one is now intact.
       boolean isPartly =
           RefusalFailure.isOf(e, RefusalCode.CORRUPT)
-              || RefusalFailure.isOf(e, RefusalCode.SOME_FAILED);
+              || RefusalFailure.isOf(e, RefusalCode.PARTIAL_FAILURE);
       if (!isPartly) throw damage;
     }
   }

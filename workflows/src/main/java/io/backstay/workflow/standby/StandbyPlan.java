@@ -98,7 +98,7 @@ public record StandbyPlan(
     boolean absent = device.kind() == DeviceFacts.Kind.ABSENT;
     throw new RefusedException(
         Refusal.of(
-                absent ? RefusalCode.NOT_FOUND : RefusalCode.SOURCE_SHORTER,
+                absent ? RefusalCode.NOT_FOUND : RefusalCode.SOURCE_TOO_SMALL,
                 absent
                     ? "nothing exists at %s on %s".formatted(device.path(), storage)
                     : "the device is smaller than the volume")

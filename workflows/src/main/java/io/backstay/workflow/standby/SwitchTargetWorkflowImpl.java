@@ -96,7 +96,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
       return Optional.of(
           backup.withRetries(() -> backup.awaitRestorable(steps.reserved(kind, send))).result());
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
+      if (!RefusalFailure.isOf(e, RefusalCode.LOG_INTACT)) throw e;
       return Optional.empty();
     }
   }

@@ -110,7 +110,7 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
   private Refusal refusal(Input input) {
     Refusal refusal =
         damaged.isEmpty()
-            ? Refusal.of(RefusalCode.SOME_FAILED, "some copies could not be read")
+            ? Refusal.of(RefusalCode.PARTIAL_FAILURE, "some copies could not be read")
             : Refusal.of(RefusalCode.CORRUPT, "some data is still damaged");
     List<String> all = Stream.concat(damaged.stream(), failed.stream()).toList();
     int more = all.size() - NAMED_MAX;

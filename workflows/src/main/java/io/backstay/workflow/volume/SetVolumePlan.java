@@ -120,8 +120,8 @@ public record SetVolumePlan(
    * @param found the file or device at the new path
    * @param facts facts from the reachable servers that know the volume, by server
    * @param newPrimary see {@link #newPrimary}
-   * @throws RefusedException {@code not-found}, {@code other-source}, {@code source-shorter} or
-   *     {@code wrong-state}
+   * @throws RefusedException {@code not-found}, {@code source-replaced}, {@code source-too-small}
+   *     or {@code wrong-state}
    */
   public static SetVolumePlan chooseDevice(
       Head head,
@@ -144,7 +144,7 @@ public record SetVolumePlan(
               .next("specify the path of the volume's file or block device"));
     if (found.facts().sizeBytes() < record.sizeBytes())
       throw new RefusedException(
-          Refusal.of(RefusalCode.SOURCE_SHORTER, "the device is smaller than the volume")
+          Refusal.of(RefusalCode.SOURCE_TOO_SMALL, "the device is smaller than the volume")
               .attempted(attempted)
               .found(
                   "%d bytes, but the volume needs %d"
@@ -160,7 +160,7 @@ public record SetVolumePlan(
     // A logged volume cannot change devices: only its device and log have the clients' writes.
     if (record.kind() == VolumeKind.LOGGED && !isSameDevice(record, found))
       throw new RefusedException(
-          Refusal.of(RefusalCode.OTHER_SOURCE, "this is not the volume's device")
+          Refusal.of(RefusalCode.SOURCE_REPLACED, "this is not the volume's device")
               .attempted(attempted)
               .found("%s, expected %s".formatted(found.source(), record.source()))
               .next("attach the volume's original device at this path"));

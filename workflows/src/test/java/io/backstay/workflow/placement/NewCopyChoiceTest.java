@@ -179,7 +179,7 @@ class NewCopyChoiceTest {
           PLAIN  | a0            | a0       | v no-source | the only copy is lost
           PLAIN  | a0 a1e        | a0       | v no-source | the other copy has no point
           PLAIN  | a0 a1 a2 a3   | a1 a4    | v no-target | every reachable archive has a copy
-          PLAIN  | a0 a1         | a1 a3 a4 | v most-away | three of five archives are away
+          PLAIN  | a0 a1         | a1 a3 a4 | v majority-unreachable | three of five archives are away
           PLAIN  | a0 a1 a2se    | a1       | v a0>a2     | an interrupted copy is resumed
           PLAIN  | a0 a1 a3s     | a1       | v done      | a finished copy is not made again
           PLAIN  | a0 a1 a3so    | a1       | v done      | the next backup updates the copy

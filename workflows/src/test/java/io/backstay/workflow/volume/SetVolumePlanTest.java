@@ -188,10 +188,10 @@ class SetVolumePlanTest {
     assertThat(moved.record().device()).isEqualTo("/dev/y");
     assertThat(moved.record().version()).isEqualTo(3);
     assertThat(at(VolumeKind.PLAIN, other, 8192).record().source()).isEqualTo(other);
-    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(RefusalCode.OTHER_SOURCE);
+    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(RefusalCode.SOURCE_REPLACED);
     assertThat(refusal(VolumeKind.LOGGED, SourceIdentity.UNKNOWN, 4096))
-        .isEqualTo(RefusalCode.OTHER_SOURCE);
-    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(RefusalCode.SOURCE_SHORTER);
+        .isEqualTo(RefusalCode.SOURCE_REPLACED);
+    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(RefusalCode.SOURCE_TOO_SMALL);
     assertThat(refusal(VolumeKind.PLAIN, other, 0)).isEqualTo(RefusalCode.NOT_FOUND);
   }
 }
