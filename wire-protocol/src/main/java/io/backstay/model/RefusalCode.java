@@ -8,9 +8,11 @@ import java.util.Locale;
 
 /**
  * The reasons for a refusal. Each has a stable name for scripts and workflows (rule K4), retry
- * advice for the caller, and a command-line exit code (docs/reference/command-line.md).
+ * advice for the caller, and a command-line exit code. The comments on the constants are published
+ * in docs/reference/errors.md.
  */
 public enum RefusalCode {
+  /** Another run or operation is already working on the volume. */
   ALREADY_RUNNING(Advice.REFUSE, 7),
   /** The same operation id or workflow id was used before with different input (rule K3). */
   INPUT_MISMATCH(Advice.REFUSE, 7),
@@ -20,6 +22,7 @@ public enum RefusalCode {
   SUPERSEDED(Advice.FENCED, 7),
   /** Retention conflicts with another operation; whichever started later waits (rule G4). */
   BUSY(Advice.RETRY, 7),
+  /** The point is held by a run, a replication or an export, or too many points are held. */
   HELD(Advice.REFUSE, 7),
   /** The point is locked until a later time (rule T1). */
   LOCKED(Advice.REFUSE, 7),
@@ -45,19 +48,29 @@ public enum RefusalCode {
    * back. An operator has to decide which history to keep (rule J3).
    */
   HISTORY_DIVERGED(Advice.RETRY, 4),
+  /** The run or operation was cancelled. */
   CANCELLED(Advice.REFUSE, 5),
+  /** The catalog or the server has no volume with this name. */
   UNKNOWN_VOLUME(Advice.REFUSE, 6),
+  /** The group has no such server. */
   UNKNOWN_SERVER(Advice.REFUSE, 6),
+  /** The server has no record of the operation. */
   UNKNOWN_OPERATION(Advice.REFUSE, 6),
+  /** The worker does not know this workflow type. */
   UNKNOWN_WORKFLOW(Advice.REFUSE, 6),
+  /** A file, run, schedule or other named object does not exist. */
   NOT_FOUND(Advice.REFUSE, 6),
+  /** No restore point matches the request. */
   POINT_NOT_FOUND(Advice.REFUSE, 13),
   /** The log up to the point was discarded, and no server has a copy (rule L6). */
   NEVER_RESTORABLE(Advice.REFUSE, 13),
+  /** Something with this name already exists. */
   ALREADY_EXISTS(Advice.REFUSE, 4),
   /** The state of the volume, or a running operation, does not allow this. */
   WRONG_STATE(Advice.REFUSE, 4),
+  /** The target already contains data. */
   NOT_EMPTY(Advice.REFUSE, 4),
+  /** The target, device or log is too small. */
   TOO_SMALL(Advice.REFUSE, 4),
   /** There are too few archives in distinct locations to hold the volume's copies (rule R7). */
   TOO_FEW_ARCHIVES(Advice.REFUSE, 4),
@@ -75,35 +88,53 @@ public enum RefusalCode {
   LOG_INTACT(Advice.REFUSE, 4),
   /** No archive receives this volume's log, so no snapshot would be restorable (rule M2). */
   NOT_PROTECTED(Advice.REFUSE, 4),
+  /** The volume's newest point cannot be deleted. */
   NEWEST_POINT(Advice.REFUSE, 4),
 
   /** A run uses a path that no operator has permitted; the run waits for approval (rule U2). */
   PATH_NOT_APPROVED(Advice.RETRY, 12),
+  /** The caller's certificate, key or signature does not permit this. */
   NOT_AUTHORISED(Advice.REFUSE, 12),
+  /** The operation needs an operator's signed approval. */
   GRANT_REQUIRED(Advice.REFUSE, 12),
+  /** The server, certificate or file belongs to another group. */
   WRONG_GROUP(Advice.REFUSE, 12),
+  /** The command line or the run's input is invalid. */
   BAD_INPUT(Advice.REFUSE, 2),
+  /** This release, server or host does not support the request. */
   UNSUPPORTED(Advice.REFUSE, 4),
+  /** There is not enough disk space. */
   NO_SPACE(Advice.RETRY, 1),
+  /** The volume's file or device cannot be read. */
   SOURCE_UNREADABLE(Advice.RETRY, 1),
+  /** The source is smaller than the volume. */
   SOURCE_TOO_SMALL(Advice.REFUSE, 1),
+  /** The source is larger than the volume, or does not end on a sector boundary. */
   SOURCE_TOO_LARGE(Advice.REFUSE, 1),
   /** The source is a file that has grown. The next backup adopts the new size. */
   SOURCE_GREW(Advice.REFUSE, 1),
   /** The source's path no longer refers to the recorded file or device. */
   SOURCE_REPLACED(Advice.REFUSE, 1),
+  /** The source changed while it was being read, so no restore point was created. */
   SOURCE_CHANGED(Advice.REFUSE, 1),
   /** Some requests in a batch failed. The message gives the reason for each failure. */
   PARTIAL_FAILURE(Advice.REFUSE, 3),
-  /** A rehearsal started the VM, but the VM has no agent that could confirm the boot (rule V17). */
+  /**
+   * A drill started a VM that has no agent to confirm the boot, or a bucket's listing was too
+   * incomplete to delete anything safely.
+   */
   NOT_CONFIRMED(Advice.REFUSE, 3),
+  /** A verification found a difference, or a drill failed. */
   VERIFICATION_FAILED(Advice.REFUSE, 9),
+  /** Stored or received data is damaged. */
   CORRUPT(Advice.REFUSE, 9),
   /** The server failed because of a bug or a fault on its host. See its log for details. */
   SERVER_FAILED(Advice.RETRY, 1),
   /** The run has ended, but Temporal lost its result. */
   OUTCOME_UNKNOWN(Advice.REFUSE, 1),
+  /** A server, a bucket or Temporal cannot be reached. */
   UNREACHABLE(Advice.RETRY, 8),
+  /** The server is still starting. */
   STARTING(Advice.RETRY, 8),
   /** An archive is still waiting for a bucket's answer. Repeating the command picks it up. */
   PENDING(Advice.RETRY, 8),

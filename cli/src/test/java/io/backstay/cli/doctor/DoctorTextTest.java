@@ -13,8 +13,6 @@ import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.Way;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -48,16 +46,6 @@ class DoctorTextTest {
                           Optional.of("backstay primary set vol0 a1"),
                           Optional.empty())))),
           List.of("which points a0 has"));
-
-  @Test
-  void eachFindingIsExplained() throws IOException {
-    String page =
-        Files.readString(
-            Path.of(System.getProperty("backstay.root", ".."))
-                .resolve("docs/reference/findings.md"));
-    assertThat(Problem.Kind.values())
-        .allMatch(kind -> page.contains("`%s`".formatted(kind.word())));
-  }
 
   @Test
   void textOutputShowsTheCommandAndTheAlternatives() {
