@@ -176,6 +176,9 @@ final class MemoryServer {
               Optional.empty(),
               it.explicit(),
               it.label(),
+              Optional.empty(),
+              Optional.empty(),
+              Optional.empty(),
               Optional.empty()));
     }
     return new Reply.CommonCuts(cuts);
@@ -463,7 +466,10 @@ final class MemoryServer {
         Optional.empty(),
         true,
         snapshot.label(),
-        Optional.of(operation.start.operation()));
+        Optional.of(operation.start.operation()),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   private DeviceFacts examine(String path) {

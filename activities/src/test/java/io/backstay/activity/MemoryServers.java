@@ -1,6 +1,7 @@
 package io.backstay.activity;
 
 import io.backstay.model.*;
+import io.backstay.model.LogPlan;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
 import io.backstay.seam.Time;
@@ -121,7 +122,7 @@ public final class MemoryServers implements Servers {
    * nothing was written for {@link #QUIET}. The point with gid 1 is a snapshot.
    */
   public synchronized void protectLogged(String volume, int points) {
-    LogPlan log = new LogPlan("/own/log", 1 << 30, 1 << 26, OnLogFull.BLOCK);
+    LogPlan log = new LogPlan("/own/log", 1 << 30, 1 << 26, OnLogFull.BLOCK, LogPlan.CUT_SECONDS);
     protect(
         ProtectionRecord.builder()
             .version(1)

@@ -482,7 +482,7 @@ class CommandsIT {
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
         .as("nothing waits")
         .isEqualTo(6);
-    startInTemporal(new ClearVolumeWorkflow.Input("vol0"));
+    startInTemporal(new ClearVolumeWorkflow.Input("vol0", null, null));
     Await.until(
         "it waits for an operator (rule U3)",
         () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));

@@ -227,7 +227,9 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
             others.isPresent() ? others.get().catalog().reservations() : List.of(),
             List.of(),
             copy.revocations().orElse(Revocations.NONE),
-            isCatalogDown);
+            isCatalogDown,
+            Optional.empty(),
+            Optional.empty());
       }
     };
   }

@@ -24,7 +24,7 @@ class ScheduleRulesTest {
         .isEqualTo(RefusalCode.VERSION_CONFLICT);
     CatalogState two = after(one, new Command.WriteSchedule(schedule("nightly", 1, true)));
     assertThat(decide(two, new Command.ListSchedules()).reply())
-        .isEqualTo(new Reply.Schedules(List.of(schedule("nightly", 2, true))));
+        .isEqualTo(new Reply.Schedules(List.of(schedule("nightly", 2, true)), Map.of()));
     CatalogState resumedAgain = after(two, new Command.WriteSchedule(schedule("nightly", 2, true)));
     assertThat(resumedAgain.schedules().get("nightly").version()).as("a new version").isEqualTo(3);
     CatalogState gone = after(two, new Command.RemoveSchedule("nightly"));

@@ -63,7 +63,9 @@ class ResizeTest {
         .storage("s0")
         .archives(List.of("a0"))
         .primary("a0")
-        .log(Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+        .log(
+            Optional.of(
+                new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
         .build();
   }
 

@@ -52,7 +52,10 @@ class ServingIT {
             .storage("s0")
             .archives(List.of("a0"))
             .primary("a0")
-            .log(Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+            .log(
+                Optional.of(
+                    new LogPlan(
+                        own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
             .build();
     group.storage.start("add/s0", 1, TwinGroup.add(record));
     assertThat(group.storage.await("add/s0").state()).isEqualTo(OperationReport.State.DONE);

@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** The other servers of a {@link TwinGroup}, called without a network. */
 record TwinServers(Peer self, TwinGroup group) implements Servers {
@@ -71,6 +72,8 @@ record TwinServers(Peer self, TwinGroup group) implements Servers {
         group.reservations,
         group.permitted,
         Revocations.NONE,
-        group.isCatalogUnreachable);
+        group.isCatalogUnreachable,
+        Optional.empty(),
+        Optional.empty());
   }
 }

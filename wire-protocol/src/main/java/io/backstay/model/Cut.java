@@ -38,30 +38,6 @@ public record Cut(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Duration> clockSet,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> random) {
 
-  /** A cut for which the volume size is unknown. */
-  public Cut(
-      int session,
-      long lsid,
-      long gid,
-      Instant time,
-      Optional<Instant> firstWrite,
-      boolean explicit,
-      Optional<String> label,
-      Optional<String> operation) {
-    this(
-        session,
-        lsid,
-        gid,
-        time,
-        firstWrite,
-        explicit,
-        label,
-        operation,
-        Optional.empty(),
-        Optional.empty(),
-        Optional.empty());
-  }
-
   public static final int LABEL_CHARACTERS_MAX = 200;
 
   /** Wall-clock corrections smaller than this are ignored. */

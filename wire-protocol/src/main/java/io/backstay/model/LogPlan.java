@@ -18,10 +18,6 @@ public record LogPlan(
   public static final int CUT_SECONDS = 5;
   public static final int CUT_SECONDS_MAX = 86_400;
 
-  public LogPlan(String path, long sizeBytes, long tailBytes, OnLogFull onFull) {
-    this(path, sizeBytes, tailBytes, onFull, CUT_SECONDS);
-  }
-
   public LogPlan {
     Objects.requireNonNull(path, "path");
     onFull = onFull == null ? OnLogFull.OVERFLOW : onFull;

@@ -56,33 +56,6 @@ public record CatalogView(
     reservations = List.copyOf(reservations);
   }
 
-  /** For a group that has never had a second node. */
-  public CatalogView(
-      CatalogMark mark,
-      String group,
-      Instant confirmed,
-      List<ServerRecord> servers,
-      Map<String, ProtectionRecord> volumes,
-      Map<String, Signed> signed,
-      List<Reservation> reservations,
-      List<Signed> paths,
-      Revocations revocations,
-      boolean isCopy) {
-    this(
-        mark,
-        group,
-        confirmed,
-        servers,
-        volumes,
-        signed,
-        reservations,
-        paths,
-        revocations,
-        isCopy,
-        Optional.empty(),
-        Optional.empty());
-  }
-
   public Membership membership() {
     return new Membership(servers, nodes, active);
   }

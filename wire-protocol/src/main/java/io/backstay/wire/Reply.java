@@ -199,15 +199,6 @@ public sealed interface Reply {
       boolean isDiskFull)
       implements Reply {
 
-    /** For a worker in generation 0. */
-    public WorkerFacts(
-        Optional<String> trouble,
-        List<StuckRun> stuck,
-        Boolean isCutOff,
-        Optional<NewCopyFacts> newCopies) {
-      this(trouble, stuck, isCutOff, newCopies, Optional.empty(), false);
-    }
-
     /**
      * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
      */
@@ -621,10 +612,6 @@ public sealed interface Reply {
     public Schedules {
       began = began == null ? Map.of() : Map.copyOf(began);
     }
-
-    public Schedules(List<ScheduleRecord> schedules) {
-      this(schedules, Map.of());
-    }
   }
 
   /** Oldest first. */
@@ -722,26 +709,6 @@ public sealed interface Reply {
       paths = paths == null ? List.of() : List.copyOf(paths);
       schedules = schedules == null ? List.of() : List.copyOf(schedules);
       serverVersions = serverVersions == null ? Map.of() : Map.copyOf(serverVersions);
-    }
-
-    public CatalogRecords(
-        CatalogMark mark,
-        String group,
-        List<ServerRecord> servers,
-        Map<String, Long> serverVersions,
-        List<Signed> protections,
-        List<Reservation> reservations,
-        List<ScheduleRecord> schedules) {
-      this(
-          mark,
-          group,
-          servers,
-          serverVersions,
-          protections,
-          reservations,
-          schedules,
-          List.of(),
-          Revocations.NONE);
     }
 
     public CatalogRecords(

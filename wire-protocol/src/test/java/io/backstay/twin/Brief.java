@@ -82,7 +82,18 @@ public final class Brief {
       Optional<Instant> firstWrite,
       boolean explicit,
       Optional<String> label) {
-    return new Cut(session, lsid, gid, time, firstWrite, explicit, label, Optional.empty());
+    return new Cut(
+        session,
+        lsid,
+        gid,
+        time,
+        firstWrite,
+        explicit,
+        label,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   public static Work.Replicate replicate(String archive, long bytesPerSecondMax) {
@@ -96,7 +107,7 @@ public final class Brief {
   }
 
   public static LogPlan logPlan(String path, long sizeBytes, long tailBytes) {
-    return new LogPlan(path, sizeBytes, tailBytes, OnLogFull.OVERFLOW);
+    return new LogPlan(path, sizeBytes, tailBytes, OnLogFull.OVERFLOW, LogPlan.CUT_SECONDS);
   }
 
   /** The records from the catalog itself. */
@@ -118,7 +129,9 @@ public final class Brief {
         reservations,
         List.of(),
         Revocations.NONE,
-        false);
+        false,
+        Optional.empty(),
+        Optional.empty());
   }
 
   public static Reply.Points points(List<Point> points) {
@@ -191,6 +204,14 @@ public final class Brief {
       List<Signed> protections,
       List<Reservation> reservations) {
     return new Reply.CatalogRecords(
-        mark, group, servers, Map.of(), protections, reservations, List.of());
+        mark,
+        group,
+        servers,
+        Map.of(),
+        protections,
+        reservations,
+        List.of(),
+        List.of(),
+        Revocations.NONE);
   }
 }

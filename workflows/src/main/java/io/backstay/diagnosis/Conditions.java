@@ -3,7 +3,6 @@ package io.backstay.diagnosis;
 import io.backstay.diagnosis.Copy.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -19,17 +18,6 @@ import java.util.stream.Stream;
  * @param newest the archive with the newest point; empty if no reachable archive has any
  */
 public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Optional<String> newest) {
-
-  Conditions(Map<Copy, Condition> copies, Set<String> coming) {
-    this(
-        copies,
-        coming,
-        new TreeMap<>(copies)
-            .entrySet().stream()
-                .filter(one -> one.getKey().kind() == Kind.ARCHIVE && one.getValue().hasPoints())
-                .min(Comparator.comparing(one -> one.getValue() != Condition.FINE))
-                .map(one -> one.getKey().server()));
-  }
 
   public Conditions {
     copies = new TreeMap<>(copies);

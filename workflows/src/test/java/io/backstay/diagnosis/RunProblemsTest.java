@@ -16,7 +16,8 @@ class RunProblemsTest {
   }
 
   private static Reply.WorkerFacts worker(boolean isCutOff) {
-    return new Reply.WorkerFacts(Optional.empty(), List.of(), isCutOff, Optional.empty());
+    return new Reply.WorkerFacts(
+        Optional.empty(), List.of(), isCutOff, Optional.empty(), Optional.empty(), false);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.backstay.diagnosis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Copy.Kind;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,7 +38,7 @@ class WaysIT {
       }
       boolean isBehind = copies.get(A0) == Condition.OLD || copies.get(A0) == Condition.DAMAGED;
       for (Set<String> coming : isBehind ? COMING : List.of(Set.<String>of())) {
-        Conditions all = new Conditions(copies, coming);
+        Conditions all = conditions(copies, coming);
         Map<Copy, Choice> choices = new TreeMap<>();
         for (Copy copy : COPIES)
           if (all.of(copy) != Condition.FINE) choices.put(copy, Ways.choose(all, copy));
@@ -156,7 +157,7 @@ class WaysIT {
   @Test
   void aBetterRemedyThatIsRuledOutIsNamedWithTheReason() {
     Conditions all =
-        new Conditions(
+        conditions(
             Map.of(SOURCE, Condition.FINE, A0, Condition.DAMAGED, A1, Condition.LOST), Set.of());
     Choice choice = Ways.choose(all, A0);
     assertThat(choice.way()).isEqualTo(Way.HASH_BACKUP);
@@ -169,7 +170,7 @@ class WaysIT {
   @Test
   void missingDataComesFromAnotherArchiveEvenIfThatOneIsBehind() {
     Map<Copy, Condition> all = Map.of(A0, Condition.OLD, A1, Condition.DAMAGED);
-    assertThat(Ways.choose(new Conditions(all, Set.of("a0")), A1))
+    assertThat(Ways.choose(conditions(all, Set.of("a0")), A1))
         .extracting(Choice::way, Choice::from)
         .containsExactly(Way.REPLICATE, A0);
   }
@@ -180,8 +181,8 @@ class WaysIT {
     Map<Copy, Condition> all =
         Map.of(SOURCE, Condition.LOST, LOG, Condition.LOST, A0, Condition.FINE);
     for (Copy copy : List.of(SOURCE, LOG)) {
-      assertThat(Ways.choose(new Conditions(all, Set.of("a0")), copy).way()).isEqualTo(Way.RESEND);
-      assertThat(Ways.choose(new Conditions(all, Set.of()), copy).way()).isEqualTo(Way.RESTORE);
+      assertThat(Ways.choose(conditions(all, Set.of("a0")), copy).way()).isEqualTo(Way.RESEND);
+      assertThat(Ways.choose(conditions(all, Set.of()), copy).way()).isEqualTo(Way.RESTORE);
     }
   }
 
@@ -193,22 +194,34 @@ class WaysIT {
     Map<Copy, Condition> all = new TreeMap<>(lost);
     all.put(standby, Condition.FINE);
     for (Copy copy : List.of(SOURCE, LOG))
-      assertThat(Ways.choose(new Conditions(all, Set.of()), copy))
+      assertThat(Ways.choose(conditions(all, Set.of()), copy))
           .extracting(Choice::way, Choice::from)
           .containsExactly(Way.SWITCH_TARGET, standby);
     all.put(standby, Condition.LOST);
     all.put(SOURCE, Condition.FINE);
-    assertThat(Ways.choose(new Conditions(all, Set.of()), standby).way()).isEqualTo(Way.ADOPT);
+    assertThat(Ways.choose(conditions(all, Set.of()), standby).way()).isEqualTo(Way.ADOPT);
   }
 
   @Test
   void theSameRulesApplyIfAServerNeverReturns() {
     Conditions all =
-        new Conditions(
+        conditions(
             Map.of(A0, Condition.AWAY, A1, Condition.FINE, SOURCE, Condition.FINE), Set.of());
     assertThat(Ways.choose(all, A0).way()).isEqualTo(Way.RESTART);
     assertThat(Ways.choose(all.without("a0"), A0))
         .extracting(Choice::way, Choice::from)
         .containsExactly(Way.REPLICATE, A1);
+  }
+
+  /** The first archive that has points counts as the newest, preferably a healthy one. */
+  private static Conditions conditions(Map<Copy, Condition> copies, Set<String> coming) {
+    return new Conditions(
+        copies,
+        coming,
+        copies.keySet().stream()
+            .sorted()
+            .filter(copy -> copy.kind() == Copy.Kind.ARCHIVE && copies.get(copy).hasPoints())
+            .min(Comparator.comparing(copy -> copies.get(copy) != Condition.FINE))
+            .map(Copy::server));
   }
 }

@@ -197,7 +197,9 @@ class PlansTest {
             .storage("s0")
             .archives(List.of("a0"))
             .primary("a0")
-            .log(Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26, OnLogFull.BLOCK)))
+            .log(
+                Optional.of(
+                    new LogPlan("/dev/l", 1 << 30, 1 << 26, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
             .build();
     var stopped = Map.of("s0", at(4096, 1, "STOPPED"), "a0", at(4096, 1, "X"));
     assertRefused(RefusalCode.WRONG_STATE, () -> resize(logged, 8192, 8192, stopped));

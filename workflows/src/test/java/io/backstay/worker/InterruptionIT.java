@@ -123,7 +123,7 @@ class InterruptionIT {
       RunInput<?> input =
           scenario.input() instanceof RestoreWorkflow.Input restore
               ? new RestoreWorkflow.Input(
-                  restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null)
+                  restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null, null)
               : scenario.input();
       return group.await(group.begin(input));
     }

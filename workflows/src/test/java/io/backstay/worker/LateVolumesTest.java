@@ -58,7 +58,7 @@ class LateVolumesTest {
     @Override
     public Reply call(String server, Command command) {
       return switch (command) {
-        case Command.ListSchedules _ -> new Reply.Schedules(schedules);
+        case Command.ListSchedules _ -> new Reply.Schedules(schedules, Map.of());
         case Command.ListOperations _ ->
             new Reply.Operations(server.equals("a0") ? ledger : List.of());
         case Command.ListVolumes _ ->

@@ -28,11 +28,12 @@ class RestoreTest {
   }
 
   private static RestoreWorkflow.Input to(String target) {
-    return new RestoreWorkflow.Input("vol0", null, null, null, null, target, null, null, null);
+    return new RestoreWorkflow.Input(
+        "vol0", null, null, null, null, target, null, null, null, null);
   }
 
   private static RestoreWorkflow.Input of(Long gid, Instant at, String label) {
-    return new RestoreWorkflow.Input("vol0", gid, at, label, null, "n0:/x", null, null, null);
+    return new RestoreWorkflow.Input("vol0", gid, at, label, null, "n0:/x", null, null, null, null);
   }
 
   @Test
@@ -158,6 +159,7 @@ class RestoreTest {
             "n0:/x",
             null,
             null,
+            null,
             null);
     RestoreWorkflow.Result result = group.completed(input, RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
@@ -173,7 +175,8 @@ class RestoreTest {
     Instant quiet = second.time().plus(MemoryServers.QUIET);
     RestoreWorkflow.Result result =
         group.completed(
-            new RestoreWorkflow.Input("log0", null, quiet, null, null, "n0:/x", null, null, null),
+            new RestoreWorkflow.Input(
+                "log0", null, quiet, null, null, "n0:/x", null, null, null, null),
             RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.time()).isEqualTo(second.time());
@@ -181,7 +184,7 @@ class RestoreTest {
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
     RestoreWorkflow.Input later =
         new RestoreWorkflow.Input(
-            "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null);
+            "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null, null);
     assertThat(group.refused(later).found())
         .startsWith("before: gid 1 at")
         .contains("; after: gid 2");
@@ -196,7 +199,7 @@ class RestoreTest {
             group
                 .refused(
                     new RestoreWorkflow.Input(
-                        "log0", 7L, null, null, null, "n0:/x", null, null, null))
+                        "log0", 7L, null, null, null, "n0:/x", null, null, null, null))
                 .found())
         .contains("before: gid 6 at ", "; after: gid 8 at ");
   }
@@ -219,7 +222,8 @@ class RestoreTest {
   void anUnknownVolumeIsRefused() throws Exception {
     Refusal refusal =
         group.refused(
-            new RestoreWorkflow.Input("vol7", null, null, null, null, "n0:/x", null, null, null));
+            new RestoreWorkflow.Input(
+                "vol7", null, null, null, null, "n0:/x", null, null, null, null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
     assertThat(refusal.found()).isEqualTo("volumes vol0");
   }
@@ -249,7 +253,8 @@ class RestoreTest {
     group.servers.approve(false);
     Started run =
         group.begin(
-            new RestoreWorkflow.Input("vol0", null, null, null, null, "n0:/x", true, null, null));
+            new RestoreWorkflow.Input(
+                "vol0", null, null, null, null, "n0:/x", true, null, null, null));
     group.until(() -> group.status(run).step().startsWith("waiting for approval: "));
     group.servers.approve(true);
     group.completed(run, RestoreWorkflow.Result.class);

@@ -52,7 +52,7 @@ class RunsIT {
   }
 
   private static RestoreWorkflow.Input restore(String to, String grant) {
-    return new RestoreWorkflow.Input("vol0", null, null, null, null, to, null, null, grant);
+    return new RestoreWorkflow.Input("vol0", null, null, null, null, to, null, null, null, grant);
   }
 
   @Test

@@ -92,7 +92,7 @@ record Scenario(
       new Scenario(
           "restore",
           new RestoreWorkflow.Input(
-              "vol0", null, null, null, null, "n0:/restored", null, "1MiB/s", null),
+              "vol0", null, null, null, null, "n0:/restored", null, "1MiB/s", null, null),
           servers -> servers.points("vol0").size() == 2,
           servers -> servers.points("vol0").size() == 2);
 
@@ -155,7 +155,7 @@ record Scenario(
   static final Scenario CLEAR_VOLUME =
       new Scenario(
           "clear-volume",
-          new ClearVolumeWorkflow.Input("vol0"),
+          new ClearVolumeWorkflow.Input("vol0", null, null),
           servers ->
               !servers.isProtected("vol0")
                   && !servers.isAt("s0", "vol0")
@@ -344,7 +344,7 @@ record Scenario(
   static final Scenario RETAIN =
       new Scenario(
           "retain",
-          new RetainWorkflow.Input("log0", null),
+          new RetainWorkflow.Input("log0", null, null),
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
 

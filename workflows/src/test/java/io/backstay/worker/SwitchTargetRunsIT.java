@@ -55,7 +55,7 @@ class SwitchTargetRunsIT {
     assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
-    Refusal cleared = group.refused(new ClearVolumeWorkflow.Input("log0"));
+    Refusal cleared = group.refused(new ClearVolumeWorkflow.Input("log0", null, null));
     assertThat(cleared.next()).contains("backstay volume standby remove log0 --on s1");
     assertThat(group.completed(removal(null), ChangeStandbyWorkflow.Result.class).removed())
         .isTrue();

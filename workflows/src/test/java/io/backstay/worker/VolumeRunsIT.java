@@ -110,7 +110,8 @@ class VolumeRunsIT {
         new AddVolumeWorkflow.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
         AddVolumeWorkflow.Result.class);
     int before = group.servers.journal().size();
-    group.completed(new ClearVolumeWorkflow.Input("vol1"), ClearVolumeWorkflow.Result.class);
+    group.completed(
+        new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.journal().subList(before, group.servers.journal().size()))
         .filteredOn(call -> call.endsWith(" Start"))
         .containsExactly("a0 Start", "s0 Start", "p0 Start");
@@ -132,7 +133,8 @@ class VolumeRunsIT {
   @Test
   void aClearDestroysThePointsAndRemovesTheRecord() throws Exception {
     ClearVolumeWorkflow.Result result =
-        group.completed(new ClearVolumeWorkflow.Input("vol0"), ClearVolumeWorkflow.Result.class);
+        group.completed(
+            new ClearVolumeWorkflow.Input("vol0", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(result.pointsDestroyed()).isEqualTo(2);
     assertThat(group.servers.isProtected("vol0")).isFalse();
     assertThat(group.servers.isAt("s0", "vol0")).isFalse();
@@ -145,7 +147,7 @@ class VolumeRunsIT {
   @Test
   void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0"));
+    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(group.servers.points("vol0")).hasSize(2);
@@ -167,7 +169,7 @@ class VolumeRunsIT {
   @Test
   void aRunThatIsCancelledBeforeItsApprovalCanNeverBeApproved() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0"));
+    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     group.cancel("clear-volume/vol0");
     assertThat(group.end(run)).isInstanceOf(Outcome.Cancelled.class);
@@ -178,7 +180,7 @@ class VolumeRunsIT {
   @Test
   void aClearOfAHeldVolumeChangesNothing() throws Exception {
     group.servers.call("a0", new Command.TakeHold("run9/restore", "vol0", 0, Duration.ofHours(1)));
-    assertThat(group.refused(new ClearVolumeWorkflow.Input("vol0")).code())
+    assertThat(group.refused(new ClearVolumeWorkflow.Input("vol0", null, null)).code())
         .isEqualTo(RefusalCode.HELD);
     assertThat(group.servers.points("vol0")).hasSize(2);
     assertThat(group.servers.isAt("s0", "vol0")).isTrue();
@@ -188,7 +190,8 @@ class VolumeRunsIT {
   @Test
   void aClearThatStoppedHalfwayIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
-    group.completed(new ClearVolumeWorkflow.Input("vol1"), ClearVolumeWorkflow.Result.class);
+    group.completed(
+        new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isAt("s0", "vol1")).isFalse();
   }

@@ -15,6 +15,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,7 +36,11 @@ class TypedCommandTest {
             "h1",
             Instant.EPOCH,
             new GroupFile.TemporalPlace("t:1", "", "n", false),
-            List.of(new ServerRecord("a0", Role.ARCHIVE, "h1", "a0:1", "")))
+            List.of(new ServerRecord("a0", Role.ARCHIVE, "h1", "a0:1", "")),
+            Set.of(),
+            false,
+            Optional.empty(),
+            Map.of())
         .write(layout);
   }
 

@@ -42,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -60,7 +61,11 @@ class SurveyIT {
           new GroupFile.TemporalPlace("t:1", "", "n", false),
           List.of(
               new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
-              new ServerRecord("s0", Role.STORAGE, "n0", "s0:1", "")));
+              new ServerRecord("s0", Role.STORAGE, "n0", "s0:1", "")),
+          Set.of(),
+          false,
+          Optional.empty(),
+          Map.of());
 
   @TempDir private Path directory;
 
@@ -178,7 +183,11 @@ class SurveyIT {
                 "n0",
                 SINCE,
                 GROUP.temporal(),
-                List.of(GROUP.catalog(), new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")))
+                List.of(GROUP.catalog(), new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")),
+                Set.of(),
+                false,
+                Optional.empty(),
+                Map.of())
             .withConsoles(
                 Map.of("g0", new WebAddress("127.0.0.1:1", Optional.empty(), Optional.of(files))));
     Instant end = WebCertificate.read(files).end();
@@ -208,7 +217,7 @@ class SurveyIT {
     public Reply call(String server, Command command) throws IOException {
       calls.add(command);
       return switch (command) {
-        case Command.ListSchedules _ -> new Reply.Schedules(List.of());
+        case Command.ListSchedules _ -> new Reply.Schedules(List.of(), Map.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());
         case Command.Describe _ -> new Answers(List.of()).call("s0", command);
         default -> new Reply.Done();
@@ -351,7 +360,8 @@ class SurveyIT {
         new Servers() {
           @Override
           public Reply call(String server, Command command) {
-            if (command instanceof Command.ListSchedules) return new Reply.Schedules(List.of());
+            if (command instanceof Command.ListSchedules)
+              return new Reply.Schedules(List.of(), Map.of());
             return server.equals("g0") ? lies : new Reply.Done();
           }
 

@@ -23,10 +23,6 @@ record VolumeAnswers(
     Lateness lateness,
     Placement placement) {
 
-  VolumeAnswers(Map<String, Reply.Volumes> volumes, Map<String, Instant> last, Instant now) {
-    this(volumes, last, now, Lateness.NONE, Placement.NONE);
-  }
-
   VolumeAnswers {
     volumes = new TreeMap<>(volumes);
     last = Map.copyOf(last);

@@ -36,7 +36,8 @@ class NamedPathsTest {
   }
 
   private static RestoreWorkflow.Input restore(String to, boolean overwrite) {
-    return new RestoreWorkflow.Input("vol0", null, null, null, null, to, overwrite, null, null);
+    return new RestoreWorkflow.Input(
+        "vol0", null, null, null, null, to, overwrite, null, null, null);
   }
 
   @Test

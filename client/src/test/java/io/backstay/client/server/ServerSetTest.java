@@ -9,6 +9,7 @@ import io.backstay.model.History;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
@@ -61,7 +62,9 @@ class ServerSetTest {
             Map.of("a0", version),
             List.of(),
             List.of(),
-            List.of());
+            List.of(),
+            List.of(),
+            Revocations.NONE);
     if (!others.isEmpty()) others.removeFirst().run();
     return records;
   }

@@ -7,6 +7,8 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Waiting;
+import io.backstay.policy.Lateness;
+import io.backstay.policy.Placement;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -87,7 +89,9 @@ class CurrentOperationsTest {
   }
 
   private List<CurrentOperation> operations(Map<String, Reply.Volumes> said) {
-    CurrentOperations operations = new CurrentOperations(new VolumeAnswers(said, Map.of(), NOW));
+    CurrentOperations operations =
+        new CurrentOperations(
+            new VolumeAnswers(said, Map.of(), NOW, Lateness.NONE, Placement.NONE));
     operations.questions(new Answers()).forEach(Runnable::run);
     return operations.all();
   }

@@ -165,7 +165,9 @@ class VolumeViewTest {
     Evidence evidence = new Evidence("c0", Condition.FINE, record, said, last, NOW);
     List<Problem> problems =
         new VolumeDiagnosis(evidence, Site.UNKNOWN).problems(Lateness.NONE, Placement.NONE);
-    return new VolumeView(record, new VolumeAnswers(said, last, NOW), problems).report();
+    return new VolumeView(
+            record, new VolumeAnswers(said, last, NOW, Lateness.NONE, Placement.NONE), problems)
+        .report();
   }
 
   @Test

@@ -181,17 +181,6 @@ public record GroupFile(
     return hosts.flatMap(Hosts::catalog).isEmpty();
   }
 
-  /** Creates a group file with no removed servers and with simulated failures disabled. */
-  public GroupFile(
-      int format,
-      String group,
-      String node,
-      Instant made,
-      TemporalPlace temporal,
-      List<ServerRecord> servers) {
-    this(format, group, node, made, temporal, servers, Set.of(), false, Optional.empty(), Map.of());
-  }
-
   /**
    * The file for a joining host.
    *

@@ -29,13 +29,7 @@ public record JoinRequest(
       String request,
       int port,
       int metricsPort,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NodeKeys> node) {
-
-    /** For a server that is not a catalog node. */
-    public Server(String request, int port, int metricsPort) {
-      this(request, port, metricsPort, Optional.empty());
-    }
-  }
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NodeKeys> node) {}
 
   /**
    * The further PKCS#10 requests of a catalog node, in base64.

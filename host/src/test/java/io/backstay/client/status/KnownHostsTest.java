@@ -66,7 +66,7 @@ class KnownHostsTest {
                 List.of(),
                 Stability.UNKNOWN,
                 Optional.empty());
-        case Command.ListSchedules _ -> new Reply.Schedules(List.of());
+        case Command.ListSchedules _ -> new Reply.Schedules(List.of(), Map.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());
         default -> new Reply.Done();
       };

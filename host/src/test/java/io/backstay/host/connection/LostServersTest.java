@@ -11,6 +11,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,7 +30,11 @@ class LostServersTest {
           List.of(
               new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
               new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", ""),
-              new ServerRecord("a1", Role.ARCHIVE, "n0", "a1:1", "")));
+              new ServerRecord("a1", Role.ARCHIVE, "n0", "a1:1", "")),
+          Set.of(),
+          false,
+          Optional.empty(),
+          Map.of());
 
   @TempDir private Path directory;
   private Layout layout;

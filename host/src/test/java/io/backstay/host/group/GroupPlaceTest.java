@@ -10,6 +10,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,7 +30,18 @@ class GroupPlaceTest {
     made.make();
     var temporal = new GroupFile.TemporalPlace("t:1", "", "n", true);
     var catalog = new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", "");
-    new GroupFile(1, "g", "n0", Instant.EPOCH, temporal, List.of(catalog)).write(made);
+    new GroupFile(
+            1,
+            "g",
+            "n0",
+            Instant.EPOCH,
+            temporal,
+            List.of(catalog),
+            Set.of(),
+            false,
+            Optional.empty(),
+            Map.of())
+        .write(made);
     Files.writeString(
         made.config("c0"), "{\"directory\": \"%s\"}".formatted(made.serverDirectory("c0")));
   }

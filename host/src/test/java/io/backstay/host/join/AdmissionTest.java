@@ -17,6 +17,7 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
@@ -91,7 +92,15 @@ class AdmissionTest {
         return new Reply.Done();
       }
       return new Reply.CatalogRecords(
-          mark(), group.group(), group.servers(), Map.of(), List.of(), List.of(), List.of());
+          mark(),
+          group.group(),
+          group.servers(),
+          Map.of(),
+          List.of(),
+          List.of(),
+          List.of(),
+          List.of(),
+          Revocations.NONE);
     }
 
     @Override
@@ -149,7 +158,8 @@ class AdmissionTest {
         new JoinRequest(
             "h2",
             secret,
-            new TreeMap<>(Map.of("a1", new JoinRequest.Server(request, 17_700, 17_701))),
+            new TreeMap<>(
+                Map.of("a1", new JoinRequest.Server(request, 17_700, 17_701, Optional.empty()))),
             serving);
     return JoinChannel.ask(line(fingerprint), asked);
   }

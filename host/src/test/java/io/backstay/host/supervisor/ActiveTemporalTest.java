@@ -19,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -35,7 +36,11 @@ class ActiveTemporalTest {
           "h0",
           Instant.EPOCH,
           new GroupFile.TemporalPlace("127.0.0.1:2", "", "g", true),
-          List.of(new ServerRecord("c0", Role.CATALOG, "h0", "127.0.0.1:1", "")));
+          List.of(new ServerRecord("c0", Role.CATALOG, "h0", "127.0.0.1:1", "")),
+          Set.of(),
+          false,
+          Optional.empty(),
+          Map.of());
 
   @TempDir private Path directory;
   private Layout layout;

@@ -72,20 +72,6 @@ public interface RestoreWorkflow {
       Grants.decode(grant);
     }
 
-    /** Restores from the primary archive. */
-    public Input(
-        String volume,
-        Long gid,
-        Instant at,
-        String label,
-        String maxGap,
-        String to,
-        Boolean overwrite,
-        String rateLimit,
-        String grant) {
-      this(volume, gid, at, label, maxGap, to, overwrite, rateLimit, null, grant);
-    }
-
     public WhichPoint which() {
       return new WhichPoint(gid, at, label, maxGap);
     }

@@ -18,9 +18,6 @@ public interface RetainWorkflow {
    *     of their own; null for none
    */
   record Input(String volume, String archive, String grant) implements RunInput<Result> {
-    public Input(String volume, String archive) {
-      this(volume, archive, null);
-    }
 
     public Input {
       Names.require("volume", volume);

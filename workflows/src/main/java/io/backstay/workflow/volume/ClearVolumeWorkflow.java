@@ -37,11 +37,6 @@ public interface ClearVolumeWorkflow {
         throw new IllegalArgumentException("'keepPoints' cannot be combined with 'deleteData'");
     }
 
-    /** Creates a request that keeps the data. */
-    public Input(String volume) {
-      this(volume, null, null);
-    }
-
     /** The work that each server performs. */
     public Work.ClearVolume work() {
       return new Work.ClearVolume(Optional.empty(), deleteData);

@@ -215,7 +215,7 @@ class RunInputTest {
 
   @Test
   void theHashLeavesOutTheGrantAndNothingElse() {
-    RetainWorkflow.Input without = new RetainWorkflow.Input("vol0", null);
+    RetainWorkflow.Input without = new RetainWorkflow.Input("vol0", null, null);
     assertThat(new RetainWorkflow.Input("vol0", null, GRANT).inputHash())
         .isEqualTo(without.inputHash());
     assertThat(new RetainWorkflow.Input("vol1", null, GRANT).inputHash())
@@ -230,7 +230,7 @@ class RunInputTest {
   /** Runs of older releases are compared by this hash. */
   @Test
   void theHashOfAnInputNeverChanges() {
-    assertThat(new ClearVolumeWorkflow.Input("vol0").inputHash())
+    assertThat(new ClearVolumeWorkflow.Input("vol0", null, null).inputHash())
         .isEqualTo("df32313cae9cbc15010b38beb379d8eeec8afa145c637c80048f8dbf03feac65");
   }
 

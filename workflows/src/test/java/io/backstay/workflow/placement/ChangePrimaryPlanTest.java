@@ -37,7 +37,19 @@ class ChangePrimaryPlanTest {
 
   private static ChangePrimaryPlan choose(int secondsBehind, boolean acceptGap)
       throws RefusedException {
-    Cut cut = new Cut(1, 9, 9, NOON, Optional.empty(), false, Optional.empty(), Optional.empty());
+    Cut cut =
+        new Cut(
+            1,
+            9,
+            9,
+            NOON,
+            Optional.empty(),
+            false,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
     var log =
         Brief.logFacts(
             "",
