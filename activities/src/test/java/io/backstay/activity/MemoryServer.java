@@ -1,5 +1,6 @@
 package io.backstay.activity;
 
+import io.backstay.dqlite.DqliteHomes;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.PoolWork;
@@ -175,6 +176,9 @@ final class MemoryServer {
               Optional.empty(),
               it.explicit(),
               it.label(),
+              Optional.empty(),
+              Optional.empty(),
+              Optional.empty(),
               Optional.empty()));
     }
     return new Reply.CommonCuts(cuts);
@@ -204,7 +208,7 @@ final class MemoryServer {
             && !known.start.asker().equals(start.asker());
     if (known == null || isOfEarlierRun) return begin(start);
     if (!known.start.work().withoutGrant().equals(start.work().withoutGrant())) {
-      throw new RefusedException(RefusalCode.DIFFERENT_INPUT, start.operation() + " differs");
+      throw new RefusedException(RefusalCode.INPUT_MISMATCH, start.operation() + " differs");
     }
     if (known.state == State.PARKED) known.state = State.RUNNING;
     return known;
@@ -462,7 +466,10 @@ final class MemoryServer {
         Optional.empty(),
         true,
         snapshot.label(),
-        Optional.of(operation.start.operation()));
+        Optional.of(operation.start.operation()),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   private DeviceFacts examine(String path) {

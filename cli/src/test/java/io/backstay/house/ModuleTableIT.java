@@ -26,6 +26,7 @@ class ModuleTableIT {
   private static final Map<String, Allowed> TABLE =
       Map.ofEntries(
           row("wire-protocol", "", ""),
+          row("dqlite", "", ""),
           row("native", "", "com.sun.jna com.sun.nio.file"),
           row(
               "core",
@@ -39,14 +40,14 @@ class ModuleTableIT {
               "native core",
               "software.amazon.awssdk com.google.crypto.tink com.github.luben.zstd javax.crypto javax.net.ssl"),
           row("catalog", "native core", "io.micrometer org.apache.ratis"),
-          row("storage", "native core nbd", "io.micrometer"),
+          row("storage", "native dqlite core nbd", "io.micrometer"),
           row("proxy", "core diff", "io.micrometer"),
           row("archive", "native core diff nbd pool bucket", "io.micrometer"),
           row("vm", "native core nbd storage", "io.micrometer javax.xml org.w3c.dom org.xml.sax"),
-          row("activities", "", TEMPORAL + "io.micrometer"),
+          row("activities", "dqlite", TEMPORAL + "io.micrometer"),
           row(
               "workflows",
-              "activities",
+              "dqlite activities",
               TEMPORAL + "io.micrometer org.jspecify javax.crypto javax.net.ssl"),
           row("client", "native activities workflows", ""),
           row("gateway", "workflows client", "io.micrometer org.eclipse.jetty javax.net.ssl"),
@@ -57,7 +58,7 @@ class ModuleTableIT {
                   + "io.micrometer org.bouncycastle javax.crypto javax.net.ssl javax.security"),
           row(
               "cli",
-              "native core diff nbd bucket catalog storage proxy archive vm activities workflows client gateway host",
+              "native dqlite core diff nbd bucket catalog storage proxy archive vm activities workflows client gateway host",
               TEMPORAL + "io.micrometer picocli com.google.zxing ch.qos.logback org.jspecify"));
 
   /** Adds what every module may use. The lists are separated by spaces. */

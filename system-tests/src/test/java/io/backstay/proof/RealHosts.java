@@ -13,8 +13,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Debian hosts, each with systemd and its own address and disk, which system-tests/rigs/hosts boots on
- * this host. They can see the local build.
+ * Debian hosts, each with systemd and its own address and disk, which system-tests/rigs/hosts boots
+ * on this host. They can see the local build.
  */
 final class RealHosts implements AutoCloseable {
 

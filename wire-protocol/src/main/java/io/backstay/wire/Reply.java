@@ -1,7 +1,6 @@
 package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.dqlite.NodeHome;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
@@ -199,15 +198,6 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation,
       boolean isDiskFull)
       implements Reply {
-
-    /** For a worker in generation 0. */
-    public WorkerFacts(
-        Optional<String> trouble,
-        List<StuckRun> stuck,
-        Boolean isCutOff,
-        Optional<NewCopyFacts> newCopies) {
-      this(trouble, stuck, isCutOff, newCopies, Optional.empty(), false);
-    }
 
     /**
      * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
@@ -622,10 +612,6 @@ public sealed interface Reply {
     public Schedules {
       began = began == null ? Map.of() : Map.copyOf(began);
     }
-
-    public Schedules(List<ScheduleRecord> schedules) {
-      this(schedules, Map.of());
-    }
   }
 
   /** Oldest first. */
@@ -732,26 +718,6 @@ public sealed interface Reply {
         Map<String, Long> serverVersions,
         List<Signed> protections,
         List<Reservation> reservations,
-        List<ScheduleRecord> schedules) {
-      this(
-          mark,
-          group,
-          servers,
-          serverVersions,
-          protections,
-          reservations,
-          schedules,
-          List.of(),
-          Revocations.NONE);
-    }
-
-    public CatalogRecords(
-        CatalogMark mark,
-        String group,
-        List<ServerRecord> servers,
-        Map<String, Long> serverVersions,
-        List<Signed> protections,
-        List<Reservation> reservations,
         List<ScheduleRecord> schedules,
         List<Signed> paths,
         Revocations revocations) {
@@ -842,7 +808,7 @@ public sealed interface Reply {
    * @param path the directory's real path, with links resolved
    * @param state a value that changes whenever the node writes
    */
-  record DqliteFound(String path, String state, List<NodeHome.StoredFile> files) implements Reply {
+  record DqliteFound(String path, String state, List<DqliteFile> files) implements Reply {
     public DqliteFound {
       files = List.copyOf(files);
     }

@@ -13,9 +13,9 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * Checks JSON against a schema of docs/reference/schemas. Supports only the keywords that are used there
- * (type, required, properties, additionalProperties, items, enum, anyOf, $ref). Unlike a standard
- * validator, it refuses fields that are not in the schema.
+ * Checks JSON against a schema of docs/reference/schemas. Supports only the keywords that are used
+ * there (type, required, properties, additionalProperties, items, enum, anyOf, $ref). Unlike a
+ * standard validator, it refuses fields that are not in the schema.
  */
 public record Schema(JsonNode rules) {
   public static Path root() {

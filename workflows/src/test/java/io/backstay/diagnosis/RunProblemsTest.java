@@ -16,7 +16,8 @@ class RunProblemsTest {
   }
 
   private static Reply.WorkerFacts worker(boolean isCutOff) {
-    return new Reply.WorkerFacts(Optional.empty(), List.of(), isCutOff, Optional.empty());
+    return new Reply.WorkerFacts(
+        Optional.empty(), List.of(), isCutOff, Optional.empty(), Optional.empty(), false);
   }
 
   @Test
@@ -24,7 +25,7 @@ class RunProblemsTest {
     assertThat(problems(false, true))
         .singleElement()
         .satisfies(problem -> {
-          assertThat(problem.kind()).isEqualTo(Problem.Kind.WORKER_AWAY);
+          assertThat(problem.kind()).isEqualTo(Problem.Kind.WORKER_UNREACHABLE);
           assertThat(problem.on().server()).contains("w1");
         });
   }

@@ -123,7 +123,7 @@ class InterruptionIT {
       RunInput<?> input =
           scenario.input() instanceof RestoreWorkflow.Input restore
               ? new RestoreWorkflow.Input(
-                  restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null)
+                  restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null, null)
               : scenario.input();
       return group.await(group.begin(input));
     }
@@ -154,9 +154,7 @@ class InterruptionIT {
       assertThat(failed.refusal().code())
           .as(name)
           .isIn(
-              RefusalCode.ALREADY_EXISTS,
-              RefusalCode.UNKNOWN_VOLUME,
-              RefusalCode.POINT_NOT_REACHABLE);
+              RefusalCode.ALREADY_EXISTS, RefusalCode.UNKNOWN_VOLUME, RefusalCode.POINT_NOT_FOUND);
       assertThat(group.servers.reservations()).as(name).isEmpty();
     }
 

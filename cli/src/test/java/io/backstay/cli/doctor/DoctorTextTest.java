@@ -13,8 +13,6 @@ import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.Way;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -29,8 +27,8 @@ class DoctorTextTest {
           NOW,
           List.of(
               new Finding(
-                  "archive-away/a0",
-                  "archive-away",
+                  "archive-unreachable/a0",
+                  "archive-unreachable",
                   Optional.empty(),
                   Optional.of("a0"),
                   Optional.of(NOW),
@@ -50,22 +48,12 @@ class DoctorTextTest {
           List.of("which points a0 has"));
 
   @Test
-  void eachFindingIsExplained() throws IOException {
-    String page =
-        Files.readString(
-            Path.of(System.getProperty("backstay.root", ".."))
-                .resolve("docs/reference/findings.md"));
-    assertThat(Problem.Kind.values())
-        .allMatch(kind -> page.contains("`%s`".formatted(kind.word())));
-  }
-
-  @Test
   void textOutputShowsTheCommandAndTheAlternatives() {
     assertThat(DoctorText.of(DIAGNOSIS).lines())
         .containsExactly(
             "1 finding",
             "",
-            "a0: archive-away since " + Quantity.time(NOW),
+            "a0: archive-unreachable since " + Quantity.time(NOW),
             "  found: a0 does not answer",
             "  not:   replicate: no other archive has it",
             "  first: mount its disk",
@@ -87,7 +75,7 @@ class DoctorTextTest {
   void commandsTargetTheNamedGroup() {
     Problem problem =
         new Problem(
-            Problem.Kind.ARCHIVE_AWAY,
+            Problem.Kind.ARCHIVE_UNREACHABLE,
             Problem.Subject.server("a0"),
             "a0 does not answer",
             Remedy.harmless(

@@ -23,8 +23,8 @@ final class OpenApi {
   }
 
   /**
-   * @param schemas the content of docs/reference/schemas, by name. The schemas in use are copied, so that the
-   *     description is self-contained
+   * @param schemas the content of docs/reference/schemas, by name. The schemas in use are copied,
+   *     so that the description is self-contained
    */
   static ObjectNode of(List<Route> routes, Map<String, ObjectNode> schemas) {
     return new OpenApi(schemas).document(routes);

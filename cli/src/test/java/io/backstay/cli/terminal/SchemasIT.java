@@ -27,8 +27,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/reference/schemas} and the gateway's {@code openapi.json} are generated from the records that
- * {@code schemas.txt} names. To update them, run this test with {@code -Dbackstay.write=true}.
+ * {@code docs/reference/schemas} and the gateway's {@code openapi.json} are generated from the
+ * records that {@code schemas.txt} names. To update them, run this test with {@code
+ * -Dbackstay.write=true}.
  */
 class SchemasIT {
   private static final Path TABLE = Schema.root().resolve("cli/src/test/resources/schemas.txt");

@@ -22,9 +22,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The state of the group on this host (docs/reference/schemas/status.json). It contains only facts that a
- * server has just confirmed. Everything else is reported as unknown, with the time of the last
- * confirmation.
+ * The state of the group on this host (docs/reference/schemas/status.json). It contains only facts
+ * that a server has just confirmed. Everything else is reported as unknown, with the time of the
+ * last confirmation.
  *
  * @param catalogConfirmed when the catalog last confirmed the list of volumes; empty if no copy of
  *     the catalog is available

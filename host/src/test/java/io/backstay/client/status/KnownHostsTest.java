@@ -66,7 +66,7 @@ class KnownHostsTest {
                 List.of(),
                 Stability.UNKNOWN,
                 Optional.empty());
-        case Command.ListSchedules _ -> new Reply.Schedules(List.of());
+        case Command.ListSchedules _ -> new Reply.Schedules(List.of(), Map.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());
         default -> new Reply.Done();
       };
@@ -141,7 +141,7 @@ class KnownHostsTest {
     assertThat(lost.kind()).isEqualTo(Problem.Kind.ARCHIVE_LOST);
     assertThat(lost.remedy().host()).contains("h2");
     assertThat(lost.remedy().typedThere().command()).isEqualTo("backstay up --replace a1");
-    assertThat(about("a1").kind()).isEqualTo(Problem.Kind.ARCHIVE_AWAY);
+    assertThat(about("a1").kind()).isEqualTo(Problem.Kind.ARCHIVE_UNREACHABLE);
   }
 
   @Test

@@ -64,7 +64,8 @@ class OneUserOfEachPathTest {
         .storage("s0")
         .archives(List.of("a0"))
         .primary("a0")
-        .log(Optional.of(new LogPlan(log, 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+        .log(
+            Optional.of(new LogPlan(log, 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
         .build();
   }
 
@@ -242,7 +243,7 @@ class OneUserOfEachPathTest {
     }
     group.storage.start("r4/backup", 5, group.backup());
     Refusal refusal = group.storage.await("r4/backup").refusal().orElseThrow();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.OTHER_SOURCE);
+    assertThat(refusal.code()).isEqualTo(RefusalCode.SOURCE_REPLACED);
     assertThat(refusal.next()).contains("volume set vol0 --device " + SOURCE);
 
     Reply.DeviceFound now = examined("vol0", SOURCE);

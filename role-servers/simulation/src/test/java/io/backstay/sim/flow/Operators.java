@@ -281,7 +281,7 @@ final class Operators {
   private void requireThere(StoredRun run, FlowVolume volume, String archive, long gid) {
     boolean gone =
         run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-            && refusal.code() == RefusalCode.POINT_NOT_REACHABLE;
+            && refusal.code() == RefusalCode.POINT_NOT_FOUND;
     if (gone && !promises.mayBeGone(archive, volume, gid))
       throw new Violation(
           "3",
