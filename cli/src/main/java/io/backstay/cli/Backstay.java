@@ -126,7 +126,7 @@ public final class Backstay implements Callable<Integer> {
   private static final List<String> WORDS = List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
 
   /** Maps command names that users know from other programs to our own. */
-  private static final Map<String, String> OTHER_WORDS =
+  static final Map<String, String> OTHER_WORDS =
       Map.of(
           "backstay start", "backstay up",
           "backstay stop", "backstay down",

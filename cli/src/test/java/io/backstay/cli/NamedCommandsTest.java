@@ -18,21 +18,155 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 
-/** Every command that {@code doctor} suggests exists (rule P8). */
+/** Every command that {@code doctor} suggests (rule P8) or a message mentions exists. */
 class NamedCommandsTest {
   private static final List<String> ARCHIVES = List.of("a0", "a1");
+
+  /** A command ends at punctuation, a closing quote, a comment, or the next command. */
+  private static final String ARGUMENTS =
+      "((?:(?!backstay )(?: '[^']*'|[,.:](?=\\w)| (?! )|[^ ,.:;'`\"()|&<]))*+)";
+
+  private static final Pattern COMMAND =
+      Pattern.compile("(?:^|[ '`\"(>]|bin/)backstay " + ARGUMENTS);
+  private static final Pattern QUOTED = Pattern.compile("(?<!\\w)'([a-z-]+ [^']+)'");
+  private static final Pattern OPTION = Pattern.compile("(?<= )--[a-z][a-z-]*+");
+
+  /** Words that only look like a command. */
+  private static final Pattern PROSE =
+      Pattern.compile(
+          "(command|process|is|console receipt|start runs|file systems|primary archive)\\b");
+
+  private static final Pattern OTHER_PROGRAM =
+      Pattern.compile(
+          "temporal (workflow|schedule|operator)|--type Keyword|--input '|virsh|dumpxml|\\blvm\\b|supermin|exec tar|\\$nbd|fallocate");
+
+  private static List<ShippedText> texts;
+  private static CommandLine program;
+
+  @BeforeAll
+  static void readSources() throws IOException {
+    texts = ShippedText.readAll(Path.of(System.getProperty("backstay.root", "..")));
+    program = Backstay.commands(shell()).setCaseInsensitiveEnumValuesAllowed(true);
+  }
+
+  private static Shell shell() {
+    PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
+    return new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
+  }
+
+  @Test
+  void everyMentionedCommandExistsAndHasTheMentionedOptions() {
+    assertThat(texts.stream().flatMap(text -> mentions(text.text())).count()).isGreaterThan(800);
+    assertThat(texts)
+        .extracting(ShippedText::file)
+        .contains("api.js", "alerts.yml", "backstay.service");
+    assertThat(
+            texts.stream()
+                .filter(text ->
+                    !(text.file().equals("Backstay.java")
+                        && Backstay.OTHER_WORDS.containsKey(text.text())))
+                .flatMap(text ->
+                    invalidMentions(text.text()).map(command -> text.file() + ": " + command)))
+        .isEmpty();
+  }
+
+  /** Advice often names an option without its command, as in "add --yes to confirm". */
+  @Test
+  void everyMentionedOptionBelongsToSomeCommand() {
+    Set<String> known =
+        withSubcommands(program)
+            .flatMap(command -> command.optionsMap().keySet().stream())
+            .collect(Collectors.toSet());
+    assertThat(texts)
+        .filteredOn(text ->
+            !OPTION
+                .matcher(text.text())
+                .results()
+                .map(MatchResult::group)
+                .allMatch(known::contains))
+        .filteredOn(text -> !OTHER_PROGRAM.matcher(text.text()).find())
+        .isEmpty();
+  }
+
+  @Test
+  void mistakesAreFoundInConcatenatedAndQuotedMentions() {
+    String source =
+        """
+        next("run 'backstay volume" + " explode' first");
+        next("backstay restore " + input.volume() + " --size 1G, then retry");
+        next("see 'recover undo' or 'recover plan'"); // "backstay comment"
+        """;
+    assertThat(ShippedText.javaStrings(source).stream().flatMap(NamedCommandsTest::invalidMentions))
+        .containsExactly("volume explode", "restore %s --size 1G", "recover undo");
+  }
+
+  private static Stream<CommandSpec> withSubcommands(CommandLine command) {
+    return Stream.concat(
+        Stream.of(command.getCommandSpec()),
+        command.getSubcommands().values().stream().flatMap(NamedCommandsTest::withSubcommands));
+  }
+
+  private static Stream<String> invalidMentions(String text) {
+    return mentions(text)
+        .filter(mention -> !isValid(mention) && !PROSE.matcher(mention).lookingAt());
+  }
+
+  private static Stream<String> mentions(String text) {
+    return Stream.concat(
+        COMMAND.matcher(text).results().map(match -> match.group(1)),
+        QUOTED
+            .matcher(text)
+            .results()
+            .map(match -> match.group(1))
+            .filter(quoted -> isCommandWord(quoted.split(" ", 2)[0])));
+  }
+
+  private static boolean isCommandWord(String word) {
+    return program.getSubcommands().containsKey(word)
+        || Backstay.OTHER_WORDS.containsKey("backstay " + word);
+  }
+
+  /** Checks command words and options. Messages leave out values, or have placeholders for them. */
+  private static boolean isValid(String mention) {
+    CommandSpec command = program.getCommandSpec();
+    Iterator<String> words = List.of(mention.replaceAll("'[^']*'", "%s").split(" ")).iterator();
+    while (words.hasNext()) {
+      String word = words.next().replaceFirst("(?<=\\w)[%=].*", "");
+      if (command.subcommands().containsKey(word))
+        command = command.subcommands().get(word).getCommandSpec();
+      else if (word.matches("--?[a-z][a-z-]*")) {
+        OptionSpec option = command.optionsMap().get(word);
+        if (option == null) return false;
+        if (option.arity().min() > 0 && words.hasNext()) words.next();
+      } else if (command.parser().stopAtPositional()) return true; // The rest is for Temporal.
+      else if (!command.subcommands().isEmpty() && command.positionalParameters().isEmpty())
+        return !word.matches("[a-z].*"); // A placeholder can stand for a subcommand.
+    }
+    return true;
+  }
 
   private static ProtectionRecord record(VolumeKind kind) {
     boolean isLogged = kind == VolumeKind.LOGGED;
@@ -80,16 +214,13 @@ class NamedCommandsTest {
 
   @Test
   void eachCommandCanBeTypedAsWritten() {
-    PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    Shell shell =
-        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
     Set<String> commands = commands();
     commands.remove("");
     assertThat(commands).hasSizeGreaterThan(10);
     for (String command : commands) {
       String[] words = command.replaceFirst("^backstay ", "").split(" ");
       assertThatCode(() ->
-              Backstay.commands(shell, words)
+              Backstay.commands(shell(), words)
                   .setCaseInsensitiveEnumValuesAllowed(true)
                   .parseArgs(words))
           .as(command)

@@ -57,7 +57,7 @@ import picocli.CommandLine.Spec;
           + " scratch file on the archive, read back and compared, and the file is deleted."
           + " 'report' shows how long the restore took and how old the point was.",
       "",
-      "'restore --vm' boots a copy of a virtual machine from its newest backup, without a network, waits for its guest agent, and removes the copy. Without an agent, it keeps a screenshot and exits with 3. 'vm list' shows the last result."
+      "'drill restore --vm' boots a copy of a virtual machine from its newest backup, without a network, waits for its guest agent, and removes the copy. Without an agent, it keeps a screenshot and exits with 3. 'vm list' shows the last result."
     },
     footer = {
       "  backstay drill archive-lost",
