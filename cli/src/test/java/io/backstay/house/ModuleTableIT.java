@@ -159,8 +159,7 @@ class ModuleTableIT {
                 .filter(
                     name -> !name.matches("io.backstay.cli.(Backstay|(process|training)[.].*)")))
         .containsOnly(
-            "io.backstay.cli.administration.MoveTemporalCommand",
-            "io.backstay.cli.host.JoinCommand");
+            "io.backstay.cli.temporal.MoveTemporalCommand", "io.backstay.cli.host.JoinCommand");
   }
 
   @Test

@@ -1,0 +1,2 @@
+/** Repairs broken dqlite and cowsql clusters, such as those of LXD or MicroK8s. */
+package io.backstay.cli.dqlite;

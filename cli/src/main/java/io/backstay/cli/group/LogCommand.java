@@ -1,0 +1,74 @@
+package io.backstay.cli.group;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.connection.Partial;
+import io.backstay.host.group.CommandLog;
+import io.backstay.host.group.GroupFile;
+import io.backstay.model.GivenCommand;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code log} (rule N7). */
+@Command(
+    name = "log",
+    description =
+        "Show who ran which command, when, on which host, and with what result. Covers all"
+            + " hosts and every command that makes changes, even if it failed. The newest is last."
+            + " For scheduled runs, see 'backstay run list'. Exit code 3: a host did not answer.",
+    footer = {"  backstay log", "  backstay log --last 100 -o json"})
+public final class LogCommand extends ShellCommand {
+  @Option(
+      names = "--last",
+      paramLabel = "N",
+      defaultValue = "20",
+      description = "Number of commands to show. Default: 20. At most 1000.")
+  private int last;
+
+  @Override
+  public Integer call() throws Exception {
+    if (last < 1 || last > CommandLog.SHOWN_MAX)
+      throw new IllegalArgumentException(
+          "--last %d: expected a number from 1 to %d".formatted(last, CommandLog.SHOWN_MAX));
+    GroupFile group = shell.localGroup().read();
+    List<GivenCommand> all = new ArrayList<>(new CommandLog(shell.layout()).newest(last));
+    Partial<List<GivenCommand>> others =
+        group.hosts().isPresent()
+            ? shell.localGroup().client(group).servers().commandsElsewhere(group.node(), last)
+            : new Partial<>(List.of(), Map.of());
+    all.addAll(others.value());
+    // With several catalog nodes, a command is logged on each of their hosts.
+    Set<List<Object>> seen = new HashSet<>();
+    all.removeIf(one -> !seen.add(List.of(one.at(), one.user(), one.command())));
+    all.sort(Comparator.comparing(GivenCommand::at));
+    List<GivenCommand> newest = all.subList(Math.max(0, all.size() - last), all.size());
+    shell.output().list(newest, () -> text(newest));
+    return MissingAnswers.end(shell.output(), others, "show the commands of all hosts");
+  }
+
+  static String text(List<GivenCommand> commands) {
+    Table table = new Table("time", "user", "host", "result", "command");
+    for (GivenCommand one : commands)
+      table.row(Quantity.time(one.at()), one.user(), one.host(), result(one.exit()), one.command());
+    return commands.isEmpty() ? "no changes have been made yet" : table.toString();
+  }
+
+  private static String result(int exit) {
+    return switch (exit) {
+      case 0 -> "done";
+      case 3 -> "partly done";
+      case 4, 7, 12 -> "refused";
+      case 5 -> "cancelled";
+      case 130 -> "detached";
+      default -> "failed, exit code " + exit;
+    };
+  }
+}

@@ -1,0 +1,191 @@
+package io.backstay.cli.group;
+
+import io.backstay.cli.command.ConsoleAddressOptions;
+import io.backstay.cli.command.PoolOptions;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.server.RestartServerCommand;
+import io.backstay.client.status.StatusReport;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.Hosts;
+import io.backstay.host.group.Layout;
+import io.backstay.model.Role;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code up}: starts the group on this host and leaves a supervisor running (rule K8). */
+@Command(
+    name = "up",
+    description =
+        "Start the group on this host, creating the group if necessary. Returns when all"
+            + " servers are ready. If the group is already running, nothing changes. To add"
+            + " servers, specify a larger server count; to remove one, use 'server remove'. A"
+            + " supervisor restarts servers that crash.",
+    footer = {
+      "  backstay up --dir /srv/backstay",
+      "  backstay up --storages 2 --proxies 2 --archives 2",
+      "  backstay up --disks /mnt/d1,/mnt/d2,/mnt/d3,/mnt/d4,/mnt/d5,/mnt/d6",
+      "  backstay up --console-url https://backup.example.org"
+    })
+public final class UpCommand extends ShellCommand {
+  @Option(
+      names = "--temporal",
+      paramLabel = "HOST:PORT",
+      description = "Use an existing Temporal server instead of starting one.")
+  private String temporal;
+
+  @Option(
+      names = "--namespace",
+      paramLabel = "NS",
+      description = "Temporal namespace of the group. Default: backstay.")
+  private String namespace;
+
+  @Option(
+      names = "--storages",
+      paramLabel = "N",
+      description =
+          "Number of storage servers (s0, s1 ...). Default: 1, or the current" + " number.")
+  private Integer storages;
+
+  @Option(
+      names = "--proxies",
+      paramLabel = "N",
+      description = "Number of proxies (p0, p1 ...). Default: 1, or the current number.")
+  private Integer proxies;
+
+  @Option(
+      names = "--archives",
+      paramLabel = "N",
+      description = "Number of archives (a0, a1 ...). Default: 1, or the current number.")
+  private Integer archives;
+
+  @Option(
+      names = "--gateways",
+      paramLabel = "N",
+      description =
+          "Number of gateways (g0, g1 ...), which serve the web console and the HTTP API; 0 for none. Default: 1 for a new group, or the current number.")
+  private Integer gateways;
+
+  @Option(
+      names = "--address",
+      paramLabel = "ADDRESS",
+      description =
+          "Name or IP address that other hosts use to reach this host. This host's servers"
+              + " then listen on ports 17700 and up, and other hosts can join: see 'backstay host"
+              + " invite'. Default: the group is limited to this host.")
+  private Optional<String> address = Optional.empty();
+
+  @Option(
+      names = "--listen",
+      paramLabel = "IP",
+      description =
+          "With --address: the IP address that the servers listen on. Default: all" + " addresses.")
+  private String listen = Hosts.EVERYWHERE;
+
+  @Mixin private ConsoleAddressOptions console;
+  @Mixin private PoolOptions pool;
+
+  @Option(
+      names = "--label",
+      paramLabel = "LABEL=VALUE",
+      description =
+          "Location labels for the servers that this command creates, such as rack=r1."
+              + " Existing servers keep their labels: see 'backstay server set'.")
+  private Map<String, String> labels = Map.of();
+
+  @Option(
+      names = "--replace",
+      paramLabel = "SERVER",
+      split = ",",
+      description =
+          "Give these servers empty directories to replace lost files, and start them. A"
+              + " catalog starts from the newest copy stored on another server. 'backstay doctor'"
+              + " then shows how to recover the volumes' data. Can be repeated.")
+  private List<String> replaced = List.of();
+
+  @Option(
+      names = "--test",
+      description =
+          "Create a group in which 'backstay test' may simulate failures. Applies only when"
+              + " the group is created.")
+  private boolean test;
+
+  @Option(
+      names = "--while",
+      hidden = true,
+      paramLabel = "PID",
+      description = "Stop the group when the specified process exits.")
+  private Long onlyWhile;
+
+  @Override
+  public Integer call() throws Exception {
+    Layout layout = shell.layout();
+
+    long begun = shell.time().nanos();
+
+    GroupOptions options =
+        new GroupOptions(
+            Optional.ofNullable(temporal),
+            Optional.ofNullable(namespace),
+            Optional.ofNullable(onlyWhile),
+            servers(),
+            labels,
+            test,
+            address,
+            listen,
+            console.options(),
+            pool.options());
+    GroupFile file = shell.localGroup().up(options, replaced, shell::note);
+    shell.attachments().registerForShutdown();
+    StatusReport report = shell.localGroup().client(file).status().report();
+    double seconds = (shell.time().nanos() - begun) / 1e9;
+    List<String> outdated = RestartServerCommand.outdatedHere(report, file);
+    if (!outdated.isEmpty())
+      shell.note(
+          "still running a different version: %s; to restart these servers one at a time: backstay server restart"
+              .formatted(String.join(", ", outdated)));
+    print(
+        report,
+        _ ->
+            "up in %.1f s: group %s in %s%n%s%s"
+                .formatted(
+                    seconds,
+                    file.group(),
+                    layout.directory(),
+                    administration(file, report),
+                    console(file, report)));
+    return 0;
+  }
+
+  private static String administration(GroupFile group, StatusReport report) {
+    StatusReport.Temporal temporal = report.temporal();
+    if (!group.isOfFirstHost())
+      return "the group is administered from host " + group.catalog().host();
+    return temporal.uiUrl().isEmpty()
+        ? "Temporal: %s (namespace %s)".formatted(temporal.address(), temporal.namespace())
+        : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
+  }
+
+  private static String console(GroupFile group, StatusReport report) {
+    return group.consoles().keySet().stream()
+        .filter(gateway -> !report.notUp().containsKey(gateway))
+        .map(group.consoles()::get)
+        .findFirst()
+        .map(web -> "%nconsole: %s (to sign in: backstay console)".formatted(web.origin()))
+        .orElse("");
+  }
+
+  private Map<Role, Integer> servers() {
+    Map<Role, Integer> servers = new EnumMap<>(Role.class);
+    if (storages != null) servers.put(Role.STORAGE, storages);
+    if (proxies != null) servers.put(Role.PROXY, proxies);
+    if (archives != null) servers.put(Role.ARCHIVE, archives);
+    if (gateways != null) servers.put(Role.GATEWAY, gateways);
+    return servers;
+  }
+}

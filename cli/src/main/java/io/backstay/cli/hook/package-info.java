@@ -1,2 +1,0 @@
-/** The command that sets the hooks of a volume. */
-package io.backstay.cli.hook;

@@ -1,0 +1,2 @@
+/** Commands for the recovery kit. */
+package io.backstay.cli.kit;

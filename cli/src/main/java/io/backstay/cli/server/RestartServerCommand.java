@@ -1,0 +1,95 @@
+package io.backstay.cli.server;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.GroupClient;
+import io.backstay.client.server.UsedDisks;
+import io.backstay.client.status.StatusReport;
+import io.backstay.host.LocalGroup;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Version;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code server restart}. */
+@Command(
+    name = "restart",
+    description =
+        "Restart servers on this host, one at a time. By default, restarts the servers whose"
+            + " version differs from this command's, for example after an upgrade. Running"
+            + " operations resume afterwards, and attached volumes only pause. Other NBD clients are"
+            + " disconnected for a few seconds, so the command asks for confirmation if any are"
+            + " connected.",
+    footer = {"  backstay server restart", "  backstay server restart a0 a1"})
+public final class RestartServerCommand extends ShellCommand {
+  @Parameters(arity = "0..*", paramLabel = "NAME", description = "Names of the servers.")
+  private List<String> names = List.of();
+
+  @Option(
+      names = "--yes",
+      description =
+          "Do not ask for confirmation, even if clients will be disconnected for a few seconds.")
+  private boolean yes;
+
+  /**
+   * @param software the version that the servers now run
+   */
+  record Restarted(List<String> servers, String software) {}
+
+  @Override
+  public Integer call() throws Exception {
+    LocalGroup group = shell.localGroup();
+    GroupFile file = group.running();
+    GroupClient client = group.client(file);
+    List<String> wanted =
+        names.isEmpty() ? outdatedHere(client.status().withVolumes(), file) : names;
+    for (String name : wanted) requireHere(file, name);
+    List<ServerRecord> records =
+        file.servers().stream().filter(one -> wanted.contains(one.name())).toList();
+    if (!yes)
+      new Confirmation(shell)
+          .disconnect(
+              client.servers().usedDisks(records, UsedDisks.Outage.RESTART),
+              "restart " + String.join(", ", wanted));
+    group.processes().restart(wanted, group.connection(), shell::note);
+    print(new Restarted(wanted, Version.software()), RestartServerCommand::text);
+    return 0;
+  }
+
+  /** The reachable servers whose build differs from that of this process. */
+  public static List<String> outdated(StatusReport report) {
+    return report.servers().stream()
+        .filter(server ->
+            server.software().filter(version -> !version.equals(Version.software())).isPresent())
+        .map(StatusReport.Server::name)
+        .toList();
+  }
+
+  /** The outdated servers on this host. Servers on other hosts cannot be restarted from here. */
+  public static List<String> outdatedHere(StatusReport report, GroupFile group) {
+    return outdated(report).stream().filter(group::has).toList();
+  }
+
+  private static void requireHere(GroupFile file, String name) throws RefusedException {
+    if (file.has(name)) return;
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.UNKNOWN_SERVER, "there is no server '%s' on this host".formatted(name))
+            .attempted("restart " + name)
+            .found(String.join(", ", file.servers().stream().map(ServerRecord::name).toList()))
+            .next("to see all servers: backstay server list"));
+  }
+
+  private static String text(Restarted restarted) {
+    return restarted.servers.isEmpty()
+        ? "nothing to restart: all servers are running " + restarted.software
+        : "restarted: %s; they run %s"
+            .formatted(String.join(", ", restarted.servers), restarted.software);
+  }
+}

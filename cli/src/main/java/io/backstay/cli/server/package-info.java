@@ -1,0 +1,2 @@
+/** Commands that list, change and run servers. */
+package io.backstay.cli.server;

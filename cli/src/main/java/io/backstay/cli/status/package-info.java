@@ -1,0 +1,2 @@
+/** Commands that report the group's health. */
+package io.backstay.cli.status;

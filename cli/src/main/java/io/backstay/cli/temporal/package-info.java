@@ -1,0 +1,2 @@
+/** Commands for the group's Temporal server. */
+package io.backstay.cli.temporal;

@@ -1,0 +1,24 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.client.volume.VolumeClient;
+import picocli.CommandLine.Command;
+
+/** {@code kick}: makes the storage and the proxies of a volume retry failed transfers now. */
+@Command(
+    name = "kick",
+    description =
+        "Retry all failed transfers of a volume now. The storage server and the proxies also"
+            + " retry automatically after a delay.",
+    footer = "  backstay kick vol0")
+public final class KickCommand extends VolumeCommand {
+
+  @Override
+  public Integer call() throws Exception {
+    VolumeClient.Kicked kicked = shell.client().volumes().kick(volume);
+    print(kicked, _ -> "%s: kicked %s".formatted(volume, String.join(", ", kicked.servers())));
+    return MissingAnswers.end(
+        shell.output(), kicked.notDone(), "retry the failed transfers of " + volume);
+  }
+}

@@ -1,0 +1,59 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.client.GroupClient;
+import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.workflow.volume.ClearVolumePlan;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import java.io.IOException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume retire}. */
+@Command(
+    name = "retire",
+    description = {
+      "Stop protecting a volume and release its source, but keep its restore points. The data is not changed, and can be added again under another name, as either kind of volume.",
+      "You can still restore, replicate and verify the points of a retired volume, and its retention policy still applies. 'backstay volume clear' deletes them. Retiring cannot be undone, and is refused while a logged volume is in use."
+    },
+    footer = "  backstay volume retire vol0")
+final class RetireVolumeCommand extends VolumeCommand {
+  @Option(names = "--yes", description = "Do not ask for confirmation.")
+  private boolean yes;
+
+  @Override
+  public Integer call() throws Exception {
+    var input = new ClearVolumeWorkflow.Input(volume, null, true);
+    GroupClient client = shell.client();
+    ClearVolumePlan.requireRetirable(client.volumes().record(volume));
+    DryRunObstacles.requireNone(client.volumes().previewClear(input).obstacles());
+    client.runs().requireAvailable();
+    if (!yes) confirm();
+    print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
+    return 0;
+  }
+
+  private void confirm() throws RefusedException, IOException {
+    new Confirmation(shell)
+        .ask(
+            volume,
+            "This ends the backups of %s for good.".formatted(volume),
+            Refusal.of(
+                RefusalCode.GRANT_REQUIRED,
+                "not confirmed: this would end the backups of " + volume));
+  }
+
+  private static String text(ClearVolumeWorkflow.Result result) {
+    return "%s: retired; its restore points are kept%s"
+        .formatted(
+            result.volume(),
+            result.data() == null
+                ? ""
+                : ", and its data in %s is no longer backed up".formatted(result.data()));
+  }
+}

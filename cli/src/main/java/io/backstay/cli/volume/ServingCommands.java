@@ -1,0 +1,126 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.volume.Serving;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume stop | start | reset | accept-loss}: control how a logged volume is served. */
+abstract sealed class ServingCommands extends VolumeCommand {
+  @Option(
+      names = "--on",
+      paramLabel = "SERVER",
+      description =
+          "The storage server to act on, such as a standby. Default: the volume's target server.")
+  private String storage;
+
+  static void addTo(CommandLine line, Shell shell) {
+    for (ServingCommands command : List.of(new Stop(), new Start(), new Reset(), new Accept()))
+      line.addSubcommand(command.in(shell));
+  }
+
+  /** Makes the change. Asks for confirmation first if anything would be lost. */
+  abstract Serving.Served change(Serving serving)
+      throws RefusedException, IOException, InterruptedException;
+
+  @Override
+  public Integer call() throws Exception {
+    Serving.Served served = change(shell.client().volumes().serving(volume, storage));
+    return print(served, ServingCommands::text).trouble().isPresent() ? Failure.EXIT_FAILED : 0;
+  }
+
+  private static String text(Serving.Served served) {
+    return "%s: %s%s"
+        .formatted(
+            served.volume(),
+            served.nbdUri().map(uri -> "served at " + uri).orElse("not served"),
+            served.trouble().map(trouble -> ", trouble: " + trouble).orElse(""));
+  }
+
+  @Command(
+      name = "stop",
+      description =
+          "Stop serving a logged volume. If clients are connected, asks for confirmation,"
+              + " because they will lose access to the disk.",
+      footer = "  backstay volume stop vol0")
+  static final class Stop extends ServingCommands {
+    @Option(
+        names = "--yes",
+        description =
+            "Do not ask for confirmation, even if clients will" + " lose access to the disk.")
+    private boolean yes;
+
+    @Override
+    Serving.Served change(Serving serving)
+        throws RefusedException, IOException, InterruptedException {
+      if (!yes) new Confirmation(shell).disconnect(serving.clients(), "stop " + volume);
+      return serving.stop();
+    }
+  }
+
+  @Command(
+      name = "start",
+      description = "Resume serving a stopped logged volume.",
+      footer = "  backstay volume start vol0")
+  static final class Start extends ServingCommands {
+
+    @Override
+    Serving.Served change(Serving serving)
+        throws RefusedException, IOException, InterruptedException {
+      return serving.start();
+    }
+  }
+
+  @Command(
+      name = "reset",
+      description =
+          "Discard a volume's log and start a new log. Logged changes that have not reached"
+              + " the archive are discarded. A hash backup starts within 2 minutes. The data in the"
+              + " volume does not change. Asks you to type the volume's name.",
+      footer = "  backstay volume reset vol0")
+  static final class Reset extends ServingCommands {
+    @Option(names = "--yes", description = "Do not ask for confirmation.")
+    private boolean yes;
+
+    @Override
+    Serving.Served change(Serving serving)
+        throws RefusedException, IOException, InterruptedException {
+      if (!yes)
+        new Confirmation(shell)
+            .ask(
+                volume,
+                "the log entries of %s that have not reached any archive".formatted(volume));
+      return serving.reset();
+    }
+  }
+
+  @Command(
+      name = "accept-loss",
+      description =
+          "Serve a logged volume even though its newest writes are lost, or keep its data"
+              + " even though it is older than the backups. Use this only if 'backstay status'"
+              + " tells you to. Asks you to type the volume's name.",
+      footer = "  backstay volume accept-loss vol0")
+  static final class Accept extends ServingCommands {
+    @Option(names = "--yes", description = "Do not ask for confirmation.")
+    private boolean yes;
+
+    @Override
+    Serving.Served change(Serving serving)
+        throws RefusedException, IOException, InterruptedException {
+      if (!yes)
+        new Confirmation(shell)
+            .ask(
+                volume,
+                "the newest writes to %s, even if they could still be recovered".formatted(volume));
+      return serving.acceptLoss();
+    }
+  }
+}

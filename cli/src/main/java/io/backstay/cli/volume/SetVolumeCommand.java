@@ -1,0 +1,117 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.model.Compression;
+import io.backstay.model.OnLogFull;
+import io.backstay.model.ReleaseOn;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code volume set}. */
+@Command(
+    name = "set",
+    description =
+        "Change the settings of a volume while it is in use. Settings that you do not specify"
+            + " are unchanged. Offline servers pick up the change when they return. Use --device to"
+            + " tell Backstay that the volume's data has moved.",
+    footer = {
+      "  backstay volume set vol1 --compression zstd:3",
+      "  backstay volume set vol1 --proxy p1,p0 --release-on archive",
+      "  backstay volume set vol1 --log-rate-limit none --cut-interval 30s",
+      "  backstay volume set vol0 --device /dev/vg0/data"
+    })
+public final class SetVolumeCommand extends VolumeCommand {
+  @Option(
+      names = "--proxy",
+      split = ",",
+      paramLabel = "SERVER",
+      description =
+          "Proxies that relay the log, such as p0,p1, in order of preference. A proxy that"
+              + " you remove still delivers the changes it has already stored.")
+  private List<String> proxies;
+
+  @Option(
+      names = "--release-on",
+      paramLabel = "WHO",
+      description =
+          "Where the log must be stored before the storage server can discard it: proxy or"
+              + " archive.")
+  private ReleaseOn releaseOn;
+
+  @Option(
+      names = "--compression",
+      paramLabel = "HOW",
+      description = "Compression for new changes sent to the archive: snappy, zstd:3, none ...")
+  private String compression;
+
+  @Option(
+      names = "--log-rate-limit",
+      paramLabel = "RATE",
+      description =
+          "Maximum transfer rate from the storage server to the proxy, such as"
+              + " 100MiB/s, or 'none'.")
+  private String rateLimit;
+
+  @Option(
+      names = "--diff-rate-limit",
+      paramLabel = "RATE",
+      description = "Maximum transfer rate from a proxy to an archive, or 'none'.")
+  private String diffRateLimit;
+
+  @Option(
+      names = "--cut-interval",
+      paramLabel = "D",
+      description =
+          "How often a new point is created while the volume is being written to," + " such as 1m.")
+  private String cutInterval;
+
+  @Option(
+      names = "--on-log-full",
+      paramLabel = "WHAT",
+      description =
+          "What happens when the log is full. overflow: the oldest log entries are discarded."
+              + " block: writes wait.")
+  private OnLogFull onLogFull;
+
+  @Option(
+      names = "--device",
+      paramLabel = "PATH",
+      converter = ServerPath.class,
+      description =
+          "New path of the volume's data. For a plain volume, this can be another device,"
+              + " even on another host: HOST:/PATH. Cannot be combined with other options.")
+  private String device;
+
+  @Spec private CommandSpec spec;
+
+  @Override
+  public Integer call() throws Exception {
+    List<OptionSpec> own =
+        spec.options().stream()
+            .filter(option -> !(option.inherited() || option.usageHelp() || option.versionHelp()))
+            .toList();
+    if (own.stream().allMatch(option -> option.getValue() == null))
+      throw new IllegalArgumentException(
+          "nothing to change: specify at least one of "
+              + own.stream().map(OptionSpec::longestName).collect(Collectors.joining(", ")));
+    SetVolumeWorkflow.Input input =
+        new SetVolumeWorkflow.Input(
+            volume,
+            proxies,
+            releaseOn,
+            compression == null ? null : Compression.parse(compression),
+            rateLimit,
+            diffRateLimit,
+            cutInterval,
+            onLogFull,
+            device);
+    return run(input);
+  }
+}

@@ -1,0 +1,89 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume standby add | remove}. */
+@Command(
+    name = "standby",
+    description =
+        "Manage a second storage server for a logged volume. Your software RAID 1 writes to"
+            + " both servers. One of them, called the target, sends its log to the archives. See"
+            + " 'backstay target set'.",
+    footer = "  backstay volume standby add vol0 --on s1")
+public final class StandbyCommands {
+  private StandbyCommands() {}
+
+  static CommandLine of(Shell shell) {
+    return new CommandLine(new StandbyCommands())
+        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new Remove().in(shell));
+  }
+
+  private abstract static class Change extends VolumeCommand {
+    @Option(
+        names = "--on",
+        required = true,
+        paramLabel = "SERVER",
+        description = "The second storage server.")
+    String storage;
+
+    abstract ChangeStandbyWorkflow.Input input();
+
+    @Override
+    public Integer call() throws Exception {
+      return run(input());
+    }
+  }
+
+  @Command(
+      name = "add",
+      description =
+          "Serve a volume from a second storage server as well. The new copy starts empty:"
+              + " add it to your RAID 1, and the resync will fill it.",
+      footer = {
+        "  backstay volume standby add vol0 --on s1",
+        "  backstay volume standby add vol0 --on s1 --device /dev/sdb"
+      })
+  static final class Add extends Change {
+    @Option(
+        names = "--device",
+        paramLabel = "PATH",
+        converter = ServerPath.class,
+        description =
+            "File or block device for the data, on the second storage server's host. Default:"
+                + " Backstay creates a file.")
+    private String device;
+
+    @Override
+    ChangeStandbyWorkflow.Input input() {
+      return new ChangeStandbyWorkflow.Input(volume, storage, device, null, null);
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Stop serving a volume from its second storage server. The data on that server is"
+              + " kept, but the log is deleted. Disconnect that server's clients first.",
+      footer = {
+        "  backstay volume standby remove vol0 --on s1",
+        "  backstay volume standby remove vol0 --on s1 --gone     s1 will never come back"
+      })
+  static final class Remove extends Change {
+    @Option(
+        names = "--gone",
+        description = "Remove a permanently lost server without contacting it.")
+    private boolean gone;
+
+    @Override
+    ChangeStandbyWorkflow.Input input() {
+      return new ChangeStandbyWorkflow.Input(volume, storage, null, true, gone ? true : null);
+    }
+  }
+}

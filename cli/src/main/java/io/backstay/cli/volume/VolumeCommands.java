@@ -1,0 +1,188 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.point.PointCommands;
+import io.backstay.cli.status.HopsText;
+import io.backstay.cli.status.StatusCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Sizes;
+import io.backstay.client.status.ServerDisk;
+import io.backstay.client.status.StatusReport;
+import io.backstay.client.volume.Serving;
+import io.backstay.client.volume.VolumeClient;
+import io.backstay.model.RefusedException;
+import io.backstay.nbd.NbdClient;
+import io.backstay.wire.AttachmentStatus;
+import io.backstay.workflow.volume.VolumeSettings;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume show | resize}. Also registers the other volume commands. */
+@Command(
+    name = "volume",
+    description = "Add, show, change and remove volumes.",
+    footer = "  backstay volume add vol0 --kind plain --device /srv/disk.img")
+public final class VolumeCommands {
+  private VolumeCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    CommandLine line =
+        new CommandLine(new VolumeCommands())
+            .addSubcommand(new AddVolumeCommand().in(shell))
+            .addSubcommand(new AttachCommand().in(shell))
+            .addSubcommand(new DetachCommand().in(shell))
+            .addSubcommand(new ListVolumes().in(shell))
+            .addSubcommand(new Show().in(shell))
+            .addSubcommand(new SetVolumeCommand().in(shell))
+            .addSubcommand(new Resize().in(shell))
+            .addSubcommand(new AdoptCommand().in(shell))
+            .addSubcommand(new RetireVolumeCommand().in(shell))
+            .addSubcommand(new ClearVolumeCommand().in(shell))
+            .addSubcommand(StandbyCommands.of(shell))
+            .addSubcommand(new HookCommand().in(shell))
+            .addSubcommand(new ClientCommand().in(shell));
+    ServingCommands.addTo(line, shell);
+    return line;
+  }
+
+  @Command(
+      name = "show",
+      description =
+          "Show one volume: the age of its newest restorable point, how up to date each"
+              + " server is, and its newest points. 'backstay point list' shows all points.",
+      footer = "  backstay volume show vol0")
+  public static final class Show extends VolumeCommand {
+
+    @Override
+    public Integer call() throws Exception {
+      print(shell.client().volumes().show(volume), Show::text);
+      return 0;
+    }
+
+    public static String text(VolumeClient.Shown shown) {
+      StatusReport.Volume volume = shown.volume();
+      List<String> lines = new ArrayList<>();
+      lines.add(
+          "%s: %s, %s, %s"
+              .formatted(
+                  volume.name(),
+                  volume.kind().word(),
+                  Quantity.bytes(volume.sizeBytes()),
+                  StatusReport.stateWords(volume.state(), volume.nbdUri().isPresent())));
+      lines.add("  protected: " + volume.protection().words());
+      lines.add("  age:      " + StatusCommand.age(volume));
+      volume
+          .proven()
+          .ifPresent(time -> lines.add("  proven:   matched the source at " + Quantity.time(time)));
+      String use = volume.state().equals(StatusReport.RETIRED) ? "released" : "read";
+      lines.add("  device:   %s, %s by %s".formatted(volume.device(), use, volume.storage()));
+      volume.attachment().ifPresent(device -> lines.add("  attached: " + text(device)));
+      lines.add("  nbd:      " + volume.nbdUri().orElseGet(() -> notServed(volume)));
+      if (volume.attachment().isEmpty())
+        volume.nbdUri().ifPresent(uri -> lines.add("  qemu:     " + reconnectOptions(uri)));
+      if (!volume.clients().isEmpty())
+        lines.add("  clients:  " + String.join(", ", volume.clients()));
+      for (StatusReport.Standby standby : volume.standbys())
+        lines.add("  standby:  " + standby.words());
+      lines.add("  log:      " + volume.log().map(LogText::text).orElse("none"));
+      shown.settings().ifPresent(settings -> lines.add("  settings: " + text(settings)));
+      HopsText.lines(volume.hops()).forEach(line -> lines.add("  " + line));
+      for (ServerDisk disk : shown.disks()) lines.add("  disk:     " + disk.text());
+      for (String trouble : volume.trouble()) lines.add("! " + Quantity.times(trouble));
+      return String.join("\n", lines)
+          + "\n\n"
+          + shown
+              .points()
+              .map(points -> PointCommands.table(points) + others(shown, points.size()))
+              .orElse("no points: " + volume.primary() + " cannot be reached");
+    }
+
+    private static String text(AttachmentStatus status) {
+      if (status.device().isEmpty()) return status.path() + ", missing";
+      return "%s (%s%s), %s"
+          .formatted(
+              status.path(),
+              status.device().get(),
+              status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)) ? " on FUSE" : "",
+              status.users().isEmpty() ? "not in use" : String.join(", ", status.users()));
+    }
+
+    /** With a plain URI, QEMU reports I/O errors whenever the storage server restarts. */
+    private static String reconnectOptions(String uri) {
+      return "to survive restarts, use driver=nbd,export=%s,reconnect-delay=86400"
+          .formatted(NbdClient.exportName(uri));
+    }
+
+    private static String notServed(StatusReport.Volume volume) {
+      return volume.state().equals(StatusReport.State.UNKNOWN.name())
+          ? "unknown, %s does not answer".formatted(volume.storage())
+          : "not served";
+    }
+
+    private static String text(VolumeSettings settings) {
+      return settings.words().entrySet().stream()
+          .map(one -> one.getKey() + " " + one.getValue())
+          .collect(Collectors.joining("; "));
+    }
+
+    private static String others(VolumeClient.Shown shown, int told) {
+      return shown
+          .pointCount()
+          .filter(count -> count > told)
+          .map(count ->
+              "%nthe newest %d of %d points; to see all: backstay point list %s"
+                  .formatted(told, count, shown.volume().name()))
+          .orElse("");
+    }
+  }
+
+  @Command(
+      name = "resize",
+      description =
+          "Enlarge a volume while it is in use. Volumes cannot shrink. If the data is on your"
+              + " own device, enlarge the device first. Existing points keep their size. An attached device grows at once; other NBD clients must reconnect.",
+      footer = "  backstay volume resize vol0 --size 20G")
+  public static final class Resize extends VolumeCommand {
+    @Option(
+        names = "--size",
+        required = true,
+        paramLabel = "SIZE",
+        converter = Sizes.class,
+        description = "New size, such as 20G; a multiple of 4096 bytes.")
+    private Long sizeBytes;
+
+    @Override
+    public Integer call() throws Exception {
+      var input = new io.backstay.workflow.volume.ResizeWorkflow.Input(volume, sizeBytes);
+      int exit = run(input);
+      if (exit == 0) explain();
+      return exit;
+    }
+
+    private void explain() throws InterruptedException {
+      Serving serving;
+      try {
+        serving = shell.client().volumes().serving(volume, null);
+      } catch (RefusedException | IOException e) {
+        return; // It is a plain volume, or its server has just stopped. The resize has succeeded.
+      }
+      serving
+          .attachment()
+          .ifPresent(device ->
+              shell.note(
+                  "now enlarge the file system on %s, with resize2fs or xfs_growfs"
+                      .formatted(device.path())));
+      if (!serving.nbdClients().isEmpty())
+        shell.note(
+            "these clients see the new size only after they reconnect: "
+                + String.join(", ", serving.nbdClients()));
+    }
+  }
+}

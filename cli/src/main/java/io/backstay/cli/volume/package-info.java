@@ -1,0 +1,2 @@
+/** Commands that add, change and delete volumes. */
+package io.backstay.cli.volume;

@@ -1,0 +1,77 @@
+package io.backstay.cli.kit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.Setup;
+import io.backstay.host.kit.KitKey;
+import io.backstay.host.kit.RecoveryKit;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rule U4: anyone who can read a kit can try to guess its passphrase offline. */
+class KitCommandsTest {
+  private static final String PASSPHRASE = "walnut orbit candle fjord";
+
+  @TempDir private Path directory;
+  private Layout layout;
+
+  @BeforeEach
+  void createGroup() throws Exception {
+    layout = new Layout(directory.resolve("group"));
+    try (Setup setup = new Setup(layout, Time.system())) {
+      setup.make(GroupOptions.DEFAULT);
+    }
+  }
+
+  private boolean succeeds(String passphrase, String... command) throws IOException {
+    Path file = Files.writeString(directory.resolve("phrase"), passphrase);
+    Map<String, String> environment = Map.of("BACKSTAY_DIR", layout.directory().toString());
+    Shell shell =
+        new Shell(
+            InputStream.nullInputStream(), System.out, System.err, environment, Time.system());
+    List<String> line = new ArrayList<>(List.of(command));
+    line.addAll(List.of("--passphrase-file", file.toString()));
+    return KitCommands.of(shell).execute(line.toArray(String[]::new)) == 0;
+  }
+
+  private KitKey key() throws IOException {
+    return KitKey.read(layout.directory()).orElseThrow();
+  }
+
+  @Test
+  void onlyItsOwnerCanReadAKit() throws Exception {
+    Path kit = directory.resolve("kit");
+
+    assertThat(succeeds(PASSPHRASE, "write", kit.toString())).isTrue();
+
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(kit)))
+        .isEqualTo("rw-------");
+    assertThat(RecoveryKit.decrypted(Files.readAllBytes(kit), key()).files())
+        .containsKey("ca/ca.key");
+  }
+
+  @Test
+  void onlyItsOwnCommandChangesThePassphrase() throws Exception {
+    String typo = PASSPHRASE + "s";
+    KitKey.of(PASSPHRASE.toCharArray(), Time.system().random()).write(layout.directory());
+
+    assertThat(succeeds(typo, "write", directory.resolve("kit").toString())).isFalse();
+    assertThat(directory.resolve("kit")).doesNotExist();
+
+    assertThat(succeeds(typo, "passphrase")).isTrue();
+    assertThat(key().isFrom(typo.toCharArray())).isTrue();
+  }
+}

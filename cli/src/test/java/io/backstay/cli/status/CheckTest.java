@@ -1,0 +1,136 @@
+package io.backstay.cli.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.client.status.Health;
+import io.backstay.client.status.Health.Level;
+import io.backstay.client.status.StatusReport;
+import io.backstay.client.status.StatusReport.State;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.Way;
+import io.backstay.twin.Schema;
+import io.backstay.wire.Cbor;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** The output of {@code check} for monitoring systems. */
+class CheckTest {
+  private static final Health.AgesMax USUAL =
+      new Health.AgesMax(Optional.empty(), Optional.empty());
+  private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
+
+  private static StatusReport report(List<Problem> problems, StatusReport.Volume... volumes) {
+    StatusReport.Temporal temporal =
+        new StatusReport.Temporal(
+            "t:1", "", Optional.empty(), true, "n", State.UP, Optional.empty(), Optional.empty());
+    return new StatusReport(
+        "g",
+        "/d",
+        NOW,
+        new StatusReport.Process(Optional.empty(), State.UP),
+        List.of(),
+        temporal,
+        Optional.of(NOW),
+        Optional.empty(),
+        List.of(volumes),
+        List.of(),
+        1,
+        List.of(),
+        List.of(),
+        List.of(),
+        Optional.empty(),
+        problems);
+  }
+
+  private static Problem problem(Problem.Kind kind, String found) {
+    return new Problem(
+        kind,
+        Problem.Subject.server("a0"),
+        found,
+        Remedy.harmless(Way.RESTART, new Step.Up(List.of())));
+  }
+
+  private static StatusReport.Volume volume(long ageSeconds) {
+    StatusReport.Volume usual = StatusTextTest.volume(State.UP);
+    return new StatusReport.Volume(
+        usual.name(),
+        usual.kind(),
+        usual.sizeBytes(),
+        usual.state(),
+        usual.nbdUri(),
+        usual.attachment(),
+        usual.clients(),
+        usual.log(),
+        usual.newestRestorable(),
+        usual.upToDateAt(),
+        Optional.of(ageSeconds),
+        usual.unknownSince(),
+        usual.proven(),
+        usual.device(),
+        usual.storage(),
+        usual.archives(),
+        usual.primary(),
+        usual.proxies(),
+        usual.standbys(),
+        usual.hops(),
+        List.of());
+  }
+
+  private static Health health(StatusReport report) {
+    return Health.of(report, List.of(), USUAL);
+  }
+
+  @Test
+  void aHealthyGroupPrintsOneLine() {
+    Health health = health(report(List.of(), volume(3)));
+    assertThat(health.level()).isEqualTo(Level.OK);
+    assertThat(CheckCommand.text(health))
+        .isEqualTo("OK: all servers are responding, protected volumes: 1");
+  }
+
+  @Test
+  void theWorstFindingComesFirstAndDeterminesTheResult() {
+    Health health =
+        health(
+            report(
+                List.of(
+                    problem(Problem.Kind.CERTIFICATE_EXPIRED, "its certificate ends in 10 days"),
+                    problem(Problem.Kind.ARCHIVE_AWAY, "connection refused"),
+                    problem(Problem.Kind.DISK_FILLING, "the disk is nearly full")),
+                volume(3)));
+    assertThat(health.level()).isEqualTo(Level.CRITICAL);
+    assertThat(CheckCommand.text(health).lines())
+        .containsExactly(
+            "CRITICAL: a0: connection refused; run: backstay up (and 2 more)",
+            "WARNING: a0: its certificate ends in 10 days; run: backstay up",
+            "WARNING: a0: the disk is nearly full; run: backstay up");
+    assertThat(Schema.of("check").misfits(Cbor.json().valueToTree(health))).isEmpty();
+  }
+
+  @Test
+  void aVolumeWithNoRestorablePointIsCritical() {
+    StatusReport.Volume never = StatusTextTest.volume(State.UNKNOWN);
+    assertThat(health(report(List.of(), never)).level()).isEqualTo(Level.WARNING);
+    assertThat(health(report(List.of(), volume(3601))).findings())
+        .containsExactly(
+            new Health.Finding(
+                Level.CRITICAL,
+                "vol0",
+                "the newest restorable point is 1 h 0 min old; the limit is 1 h 0 min"));
+  }
+
+  @Test
+  void explicitAgeLimitsApplyToEveryVolume() {
+    Health.AgesMax ages =
+        new Health.AgesMax(Optional.of(Duration.ofDays(1)), Optional.of(Duration.ofDays(2)));
+    StatusReport report =
+        report(List.of(problem(Problem.Kind.ARCHIVE_AWAY, "no answer")), volume(100_000));
+    assertThat(Health.of(report, List.of("vol0"), ages).level()).isEqualTo(Level.WARNING);
+    assertThat(Health.of(report, List.of("vol0"), ages).findings()).hasSize(1);
+  }
+}
