@@ -23,7 +23,7 @@ public final class MergeWdiffCommand extends ShellCommand {
   @Parameters(arity = "1..*", paramLabel = "WDIFF", description = "The wdiff files, oldest first.")
   private List<Path> wdiffs;
 
-  @Mixin private ConvertCommands.Form form;
+  @Mixin private WlogToWdiffCommand.Form form;
 
   @Override
   public Integer call() throws Exception {

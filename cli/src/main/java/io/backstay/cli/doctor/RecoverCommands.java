@@ -29,7 +29,7 @@ public final class RecoverCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RecoverCommands())
         .addSubcommand(new Plan().in(shell))
-        .addSubcommand(new RecoverCommand().in(shell))
+        .addSubcommand(new RunRecoveryCommand().in(shell))
         .addSubcommand(new Open().in(shell))
         .addSubcommand(new Approve().in(shell))
         .addSubcommand(new Refuse().in(shell));

@@ -20,10 +20,10 @@ public final class HostCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new HostCommands())
-        .addSubcommand(new HostList().in(shell))
-        .addSubcommand(new InviteCommand().in(shell))
-        .addSubcommand(new HostSet().in(shell))
-        .addSubcommand(new HostUpgrade().in(shell))
-        .addSubcommand(new HostRemove().in(shell));
+        .addSubcommand(new ListHostsCommand().in(shell))
+        .addSubcommand(new InviteHostCommand().in(shell))
+        .addSubcommand(new SetHostCommand().in(shell))
+        .addSubcommand(new UpgradeHostCommand().in(shell))
+        .addSubcommand(new RemoveHostCommand().in(shell));
   }
 }

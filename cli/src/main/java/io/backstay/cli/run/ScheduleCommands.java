@@ -25,8 +25,8 @@ public final class ScheduleCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ScheduleCommands())
-        .addSubcommand(new AddSchedule().in(shell))
-        .addSubcommand(new ListSchedules().in(shell))
+        .addSubcommand(new AddScheduleCommand().in(shell))
+        .addSubcommand(new ListSchedulesCommand().in(shell))
         .addSubcommand(new Pause().in(shell))
         .addSubcommand(new Resume().in(shell))
         .addSubcommand(new Trigger().in(shell))

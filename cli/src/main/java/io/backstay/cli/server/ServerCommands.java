@@ -47,12 +47,12 @@ public final class ServerCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ServerCommands())
-        .addSubcommand(new ServerList().in(shell))
-        .addSubcommand(new ServerSet().in(shell))
+        .addSubcommand(new ListServersCommand().in(shell))
+        .addSubcommand(new SetServerCommand().in(shell))
         .addSubcommand(new RestartServerCommand().in(shell))
-        .addSubcommand(new DrainCommand().in(shell))
+        .addSubcommand(new DrainServerCommand().in(shell))
         .addSubcommand(new RemoveServerCommand().in(shell))
-        .addSubcommand(new RejoinCommand().in(shell))
+        .addSubcommand(new RejoinServerCommand().in(shell))
         .addSubcommand(new Run().in(shell))
         .addSubcommand(new Admit().in(shell))
         .addSubcommand(new KeepUp().in(shell))

@@ -32,9 +32,9 @@ public final class VmCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new VmCommands())
         .addSubcommand(new ListMachines().in(shell))
-        .addSubcommand(new AddMachineCommand().in(shell))
+        .addSubcommand(new AddVmCommand().in(shell))
         .addSubcommand(new Exclude().in(shell))
-        .addSubcommand(new RestoreMachineCommand().in(shell));
+        .addSubcommand(new RestoreVmCommand().in(shell));
   }
 
   /** Selects one VM, or all. */

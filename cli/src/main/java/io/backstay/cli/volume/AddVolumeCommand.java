@@ -243,7 +243,7 @@ public final class AddVolumeCommand extends ShellCommand {
   /** The result of {@code volume add --attach}. */
   record AddedAndAttached(
       AddVolumeWorkflow.Result added,
-      AttachCommand.Attached attached,
+      AttachVolumeCommand.Attached attached,
       FullBackupWorkflow.Result backup) {}
 
   private int addAndAttach(GroupFile group, AddVolumeWorkflow.Input input)
@@ -254,8 +254,9 @@ public final class AddVolumeCommand extends ShellCommand {
     RunClient runs = shell.client().runs();
     AddVolumeWorkflow.Result added = printer.follow(runs.start(input)).result();
     tell(ResultTexts.text(added));
-    AttachCommand.Attached attached = AttachCommand.attach(shell, Attachment.withoutMount(volume));
-    tell(AttachCommand.text(attached));
+    AttachVolumeCommand.Attached attached =
+        AttachVolumeCommand.attach(shell, Attachment.withoutMount(volume));
+    tell(AttachVolumeCommand.text(attached));
     FullBackupWorkflow.Result backup =
         printer.follow(runs.start(new FullBackupWorkflow.Input(volume, null, null))).result();
     print(new AddedAndAttached(added, attached, backup), _ -> ResultTexts.of(backup).orElseThrow());

@@ -36,18 +36,18 @@ public final class VolumeCommands {
     CommandLine line =
         new CommandLine(new VolumeCommands())
             .addSubcommand(new AddVolumeCommand().in(shell))
-            .addSubcommand(new AttachCommand().in(shell))
-            .addSubcommand(new DetachCommand().in(shell))
-            .addSubcommand(new ListVolumes().in(shell))
+            .addSubcommand(new AttachVolumeCommand().in(shell))
+            .addSubcommand(new DetachVolumeCommand().in(shell))
+            .addSubcommand(new ListVolumesCommand().in(shell))
             .addSubcommand(new Show().in(shell))
             .addSubcommand(new SetVolumeCommand().in(shell))
             .addSubcommand(new Resize().in(shell))
-            .addSubcommand(new AdoptCommand().in(shell))
+            .addSubcommand(new AdoptVolumeCommand().in(shell))
             .addSubcommand(new RetireVolumeCommand().in(shell))
-            .addSubcommand(new ClearVolumeCommand().in(shell))
+            .addSubcommand(new DeleteVolumeCommand().in(shell))
             .addSubcommand(StandbyCommands.of(shell))
-            .addSubcommand(new HookCommand().in(shell))
-            .addSubcommand(new ClientCommand().in(shell));
+            .addSubcommand(new HookOptions().in(shell))
+            .addSubcommand(new VolumeCertificateCommand().in(shell));
     ServingCommands.addTo(line, shell);
     return line;
   }

@@ -1,0 +1,198 @@
+package io.backstay.cli.dqlite;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.connection.Failure;
+import io.backstay.dqlite.ClusterMember;
+import io.backstay.dqlite.Configuration;
+import io.backstay.dqlite.DamagedFileException;
+import io.backstay.dqlite.MembersFile;
+import io.backstay.dqlite.Newest;
+import io.backstay.dqlite.Newest.Acknowledged;
+import io.backstay.dqlite.NodeCopy;
+import io.backstay.dqlite.Recovery;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code raft inspect | recover}: restores a dqlite or cowsql cluster from copies. */
+@Command(
+    name = "raft",
+    description =
+        "Recover a broken dqlite or cowsql cluster, such as that of LXD or MicroK8s. Works"
+            + " without a Backstay group.",
+    footer = "  backstay raft inspect copies/*")
+public final class DqliteCommands {
+  private DqliteCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new DqliteCommands())
+        .addSubcommand(new Inspect().in(shell))
+        .addSubcommand(new Recover().in(shell));
+  }
+
+  @Command(
+      name = "inspect",
+      description =
+          "Examine copies of the nodes' directories: show what they contain, which copy is"
+              + " the newest, and which files are damaged. Changes nothing. Exit code 10: something"
+              + " is damaged, or acknowledged changes may be missing.",
+      footer = "  backstay raft inspect copies/node1 copies/node2 copies/node3")
+  static final class Inspect extends ShellCommand {
+    @Parameters(
+        paramLabel = "DIR",
+        arity = "1..*",
+        description =
+            "A copy of one node's directory. Ideally, specify one for each surviving node.")
+    private List<Path> directories;
+
+    @Override
+    public Integer call() throws Exception {
+      List<NodeCopy> copies = ClusterCopies.read(directories);
+      Optional<Newest> newest = Newest.of(copies);
+      InspectReport report = InspectReport.of(copies, newest);
+      shell.output().object(report, () -> DqliteText.of(report));
+      return report.isGood() ? 0 : Failure.EXIT_FINDINGS;
+    }
+  }
+
+  @Command(
+      name = "recover",
+      description =
+          "Create new directories that contain the newest data, so that the cluster's nodes"
+              + " can start again. The copies are not changed. Exit code 3: acknowledged changes"
+              + " are lost. With --in-place, Backstay's storage servers on the cluster's hosts"
+              + " replace the directories once you approve. The old directories are kept.",
+      footer = {
+        "  backstay raft recover copies/* --to ready",
+        "  backstay raft recover copies/* --cluster cluster.yaml --to ready",
+        "  backstay raft recover --in-place lxd "
+            + "host1:/var/lib/lxd/database/global host2:/var/lib/lxd/database/global"
+      })
+  static final class Recover extends ShellCommand {
+    @Parameters(
+        paramLabel = "DIR",
+        arity = "1..*",
+        description =
+            "A copy of one node's directory. Ideally, specify one for each surviving node."
+                + " With --in-place: the directory itself, as [ADDRESS=]MACHINE:PATH. Specify the"
+                + " node's address, such as 10.0.0.1:8443, if Backstay cannot determine it.")
+    private List<String> directories;
+
+    @Option(
+        names = "--cluster",
+        paramLabel = "FILE",
+        description =
+            "The nodes of the recovered cluster, in the format of cluster.yaml. Default: the"
+                + " cluster's original nodes.")
+    private Optional<Path> cluster = Optional.empty();
+
+    @ArgGroup(multiplicity = "1")
+    private Where where;
+
+    static final class Where {
+      @Option(
+          names = "--to",
+          paramLabel = "OUT",
+          required = true,
+          description = "Output directory; must not already exist.")
+      private Path target;
+
+      @Option(
+          names = "--in-place",
+          paramLabel = "NAME",
+          required = true,
+          description =
+              "Replace the directories on the cluster's hosts. The group must have a storage server"
+                  + " on each of those hosts. NAME is any name that you choose for the cluster.")
+      private String cluster;
+    }
+
+    @Option(names = "--yes", description = "With --in-place: do not ask for approval.")
+    private boolean yes;
+
+    @Override
+    public Integer call() throws Exception {
+      if (where.cluster != null) return inPlace();
+      Path target = where.target;
+      if (Files.exists(target))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.ALREADY_EXISTS, "the output directory must not already exist")
+                .found(target + " exists")
+                .next("specify another path with --to"));
+      Optional<Configuration> wanted = Optional.empty();
+      if (cluster.isPresent()) wanted = Optional.of(members(cluster.get()));
+      List<NodeCopy> copies = ClusterCopies.read(directories.stream().map(Path::of).toList());
+      Newest newest =
+          Newest.of(copies)
+              .orElseThrow(() ->
+                  new RefusedException(
+                      Refusal.of(RefusalCode.CORRUPT, "none of the copies has usable data")
+                          .found(DqliteText.damages(InspectReport.of(copies, Optional.empty())))
+                          .next("look for copies of other nodes, or for older copies")));
+      newest.requireOneCluster();
+      Configuration configuration = wanted.orElseGet(newest::configuration);
+      List<Recovery.Made> made = write(newest, configuration, target);
+      RecoverReport report = RecoverReport.of(newest, made);
+      shell.output().object(report, () -> DqliteText.of(report));
+      return newest.acknowledged() == Acknowledged.INCOMPLETE ? Failure.EXIT_PARTIAL : 0;
+    }
+
+    private static List<Recovery.Made> write(
+        Newest newest, Configuration configuration, Path target) throws RefusedException {
+      try {
+        return Recovery.write(newest, configuration, target);
+      } catch (IOException e) {
+        throw new RefusedException(
+            Refusal.of(RefusalCode.UNUSABLE_PATH, "the new directories cannot be written")
+                .found(String.valueOf(e.getMessage()))
+                .next(
+                    "the copies are unchanged; use --to with a path that has enough space for %d nodes"
+                        .formatted(configuration.members().size())));
+      }
+    }
+
+    private int inPlace() throws Exception {
+      if (cluster.isPresent())
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "--cluster needs --to")
+                .next(
+                    "omit --cluster: the recovered cluster consists of the nodes whose"
+                        + " directories you specify"));
+      return new InPlaceRecovery(shell).run(where.cluster, directories, yes);
+    }
+
+    private static Configuration members(Path file) throws IOException, RefusedException {
+      try {
+        List<ClusterMember> members = MembersFile.read(Files.readString(file));
+        Configuration wanted = new Configuration(members);
+        if (!wanted.voters().isEmpty()) return wanted;
+        throw new DamagedFileException("no node has role 0 (voter)");
+      } catch (NoSuchFileException e) {
+        throw refused(file, "the file does not exist");
+      } catch (IOException | IllegalArgumentException e) {
+        throw refused(file, e.getMessage());
+      }
+    }
+
+    private static RefusedException refused(Path file, String found) {
+      return new RefusedException(
+          Refusal.of(RefusalCode.BAD_INPUT, "cannot read the list of nodes for the new cluster")
+              .found(file + ": " + found)
+              .next(
+                  "write three lines for each node: '- Address: HOST:PORT', '  ID: NUMBER', "
+                      + "'  Role: 0'"));
+    }
+  }
+}

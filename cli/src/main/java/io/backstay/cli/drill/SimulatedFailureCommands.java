@@ -1,0 +1,291 @@
+package io.backstay.cli.drill;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.status.SimulatedFailure;
+import io.backstay.host.failure.SimulatedFailures;
+import io.backstay.host.group.GroupFile;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.PoolFacts;
+import io.backstay.workflow.core.Span;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code test fail-server | fail-disk | partition | list | end} (rule P18). */
+@Command(
+    name = "test",
+    description = {
+      "Simulate failures in a running group, to see what your users, monitoring and"
+          + " administrators notice. A failure ends automatically after its duration. Only for"
+          + " groups that were created with 'backstay up --test'. Run the command on the server's"
+          + " host. As a SERVER, 'leader' stands for the catalog node that leads now.",
+      "",
+      "In Backstay's source directory, './backstay test' without arguments runs the test suite."
+    },
+    footer = {
+      "  backstay test fail-server a0 --duration 5m",
+      "  backstay test partition s0 p0 --duration 1m",
+      "  backstay test fail-server leader",
+      "  backstay test end"
+    })
+public final class SimulatedFailureCommands {
+  private static final Duration DURATION_MAX = Duration.ofDays(1);
+  private static final String LEADER = "leader";
+
+  private SimulatedFailureCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new SimulatedFailureCommands())
+        .addSubcommand(new FailServer(shell))
+        .addSubcommand(new FailDisk(shell))
+        .addSubcommand(new Partition().in(shell))
+        .addSubcommand(new ListFailures().in(shell))
+        .addSubcommand(new End().in(shell));
+  }
+
+  /** The active simulated failures, printed by every test command (docs/schemas/test.json). */
+  record Simulated(List<SimulatedFailure> simulated) {
+    static int answer(Shell shell) throws IOException {
+      Simulated now = new Simulated(shell.layout().simulatedFailures().at(shell.time().now()));
+      shell.output().object(now, now::text);
+      return 0;
+    }
+
+    private String text() {
+      if (simulated.isEmpty()) return "no failures are being simulated";
+      return String.join(
+          "\n",
+          simulated.stream()
+              .map(one -> "%s until %s".formatted(one.what(), Quantity.time(one.until())))
+              .toList());
+    }
+  }
+
+  static final class Lasting {
+    @Option(
+        names = "--duration",
+        paramLabel = "D",
+        defaultValue = "1m",
+        description = "Duration of the failure, such as 30s, 5m or 2h. Default: 1m.")
+    private String duration;
+
+    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> targets, Optional<String> disk)
+        throws IOException, InterruptedException, RefusedException {
+      Duration length = Span.parse(duration);
+      String attempted = "simulate %s of %s".formatted(kind.word(), String.join(" and ", targets));
+      if (length.isZero() || length.compareTo(DURATION_MAX) > 0)
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "a simulated failure cannot last longer than a day")
+                .attempted(attempted)
+                .found("--duration " + duration)
+                .next("specify a duration such as 5m"));
+      requireTestGroup(shell.group(), attempted);
+      List<String> servers = new ArrayList<>();
+      for (String target : targets)
+        servers.add(target.equals(LEADER) ? leader(shell, attempted) : target);
+      requireServers(shell, servers, attempted);
+      if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
+      Instant now = shell.time().now().truncatedTo(ChronoUnit.SECONDS);
+      SimulatedFailures failures = shell.layout().simulatedFailures();
+      failures.begin(
+          new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
+      awaitSeen(shell);
+      return Simulated.answer(shell);
+    }
+
+    private static void requireDisk(Shell shell, String archive, String path, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      List<String> disks =
+          shell.client().status().report().servers().stream()
+              .filter(server -> server.name().equals(archive))
+              .flatMap(server -> server.pool().stream())
+              .flatMap(pool -> pool.disks().stream().map(PoolFacts.Disk::path))
+              .toList();
+      if (!disks.contains(path))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "%s is not a disk of %s".formatted(path, archive))
+                .attempted(attempted)
+                .found(
+                    disks.isEmpty()
+                        ? archive + " has no pool of disks, or does not answer"
+                        : "its disks are " + String.join(", ", disks))
+                .next("specify a disk from 'backstay disk status', or leave out the path"));
+    }
+
+    private static void requireTestGroup(GroupFile group, String attempted)
+        throws RefusedException {
+      if (!group.test())
+        throw new RefusedException(
+            Refusal.of(RefusalCode.WRONG_STATE, "failures can only be simulated in a test group")
+                .attempted(attempted)
+                .found("this group was created without --test")
+                .next("to create a test group: backstay up --test --dir NEW_DIRECTORY"));
+    }
+
+    private static String leader(Shell shell, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      Optional<String> leader = shell.client().catalog().status().leader();
+      return leader.orElseThrow(() ->
+          new RefusedException(
+              Refusal.of(RefusalCode.UNREACHABLE, "the catalog has no leader")
+                  .attempted(attempted)
+                  .next("backstay catalog status")));
+    }
+
+    /** Only this host's servers see the failure. For a partition, one side is enough. */
+    private static void requireServers(Shell shell, List<String> servers, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      if (Set.copyOf(servers).size() < servers.size()) throw notTwo(servers);
+      GroupFile group = shell.group();
+      if (servers.stream().allMatch(group::has)) return;
+      List<ServerRecord> all =
+          group.hosts().isEmpty() ? group.servers() : shell.client().servers().all();
+      List<String> names = all.stream().map(ServerRecord::name).toList();
+      for (String server : servers)
+        if (!names.contains(server))
+          throw new RefusedException(
+              Refusal.of(RefusalCode.UNKNOWN_SERVER, "the group has no server named " + server)
+                  .attempted(attempted)
+                  .found("the group's servers are " + String.join(", ", names))
+                  .next("specify one of these servers"));
+      if (servers.stream().anyMatch(group::has)) return;
+      ServerRecord remote = all.get(names.indexOf(servers.getFirst()));
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, remote.name() + " runs on another host")
+              .attempted(attempted)
+              .next("run the command on " + remote.node()));
+    }
+  }
+
+  private static RefusedException notTwo(List<String> servers) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.BAD_INPUT, "a partition requires two servers")
+            .attempted("simulate a partition")
+            .found(String.join(" ", servers))
+            .next("backstay test partition s0 p0"));
+  }
+
+  /** Waits long enough for the servers to notice the change. */
+  private static void awaitSeen(Shell shell) throws InterruptedException {
+    shell.time().sleep(SimulatedFailures.LOOK_EVERY.multipliedBy(2));
+  }
+
+  abstract static class FailOne implements Callable<Integer> {
+    private final Shell shell;
+    private final SimulatedFailure.Kind kind;
+
+    @Parameters(index = "0", paramLabel = "SERVER", description = "Name of the server.")
+    private String server;
+
+    @CommandLine.Mixin private Lasting lasting;
+
+    FailOne(Shell shell, SimulatedFailure.Kind kind) {
+      this.shell = shell;
+      this.kind = kind;
+    }
+
+    @Override
+    public Integer call() throws Exception {
+      return lasting.begin(shell, kind, List.of(server), disk());
+    }
+
+    Optional<String> disk() {
+      return Optional.empty();
+    }
+  }
+
+  @Command(
+      name = "fail-server",
+      description = "Kill a server, and restart it after the specified duration.",
+      footer = "  backstay test fail-server a0 --duration 5m")
+  static final class FailServer extends FailOne {
+    FailServer(Shell shell) {
+      super(shell, SimulatedFailure.Kind.SERVER);
+    }
+  }
+
+  @Command(
+      name = "fail-disk",
+      description =
+          "Make all reads and writes in a server's directory, or on one disk of an archive's pool, fail with I/O errors. Data that was already written is kept.",
+      footer = {
+        "  backstay test fail-disk a0 --duration 1m",
+        "  backstay test fail-disk a0 /mnt/d3 --duration 5m"
+      })
+  static final class FailDisk extends FailOne {
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = "Mount point of a disk of the pool. Default: the server's own directory.")
+    private Optional<Path> path = Optional.empty();
+
+    @Override
+    Optional<String> disk() {
+      return path.map(given -> given.toAbsolutePath().normalize().toString());
+    }
+
+    FailDisk(Shell shell) {
+      super(shell, SimulatedFailure.Kind.DISK);
+    }
+  }
+
+  @Command(
+      name = "partition",
+      description = "Close all connections between two servers, and block new ones.",
+      footer = "  backstay test partition s0 p0 --duration 1m")
+  static final class Partition extends ShellCommand {
+    @Parameters(arity = "2", paramLabel = "SERVER", description = "Names of the two servers.")
+    private List<String> servers;
+
+    @CommandLine.Mixin private Lasting lasting;
+
+    @Override
+    public Integer call() throws Exception {
+      if (servers.size() != 2 || servers.getFirst().equals(servers.getLast()))
+        throw notTwo(servers);
+      return lasting.begin(shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
+    }
+  }
+
+  @Command(
+      name = "list",
+      description = "Show which failures are currently being simulated.",
+      footer = "  backstay test list")
+  static final class ListFailures extends ShellCommand {
+    @Override
+    public Integer call() throws Exception {
+      shell.localGroup().read();
+      return Simulated.answer(shell);
+    }
+  }
+
+  @Command(
+      name = "end",
+      description = "End all simulated failures now.",
+      footer = "  backstay test end")
+  static final class End extends ShellCommand {
+    @Override
+    public Integer call() throws Exception {
+      shell.localGroup().read();
+      shell.localGroup().endSimulatedFailures();
+      return Simulated.answer(shell);
+    }
+  }
+}

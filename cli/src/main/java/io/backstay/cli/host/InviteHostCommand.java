@@ -1,0 +1,210 @@
+package io.backstay.cli.host;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Hosts;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.join.Invitation;
+import io.backstay.host.kit.KitKey;
+import io.backstay.model.Names;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.Membership;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code host invite}. */
+@Command(
+    name = "invite",
+    description =
+        "Invite another host to join the group. The invitation is valid for an hour. Prints"
+            + " one line, which contains a secret. On the other host, type 'backstay join -' and"
+            + " paste the line; this hides the secret from that host's users. The group must have"
+            + " an address for other hosts (backstay up --address) and a recovery kit. Also use"
+            + " this command to readmit a host whose certificates expired while it was offline, or"
+            + " whose hardware was replaced.",
+    footer = {
+      "  backstay host invite h2",
+      "  backstay host invite h2 --archives 1 --label rack=r2 --address 10.0.0.2"
+    })
+public final class InviteHostCommand extends ShellCommand {
+
+  private static final int SERVERS_MAX = 9;
+
+  @Parameters(paramLabel = "HOST", description = "Name of the host in the group.")
+  private String host;
+
+  @Option(
+      names = "--address",
+      paramLabel = "ADDRESS",
+      description =
+          "Name or IP address that other hosts use to reach the new host. Default: the host's"
+              + " name.")
+  private Optional<String> address = Optional.empty();
+
+  @Option(
+      names = "--archives",
+      paramLabel = "N",
+      description =
+          "Number of archives on the host. Default: 0 with --proxies, --storages or --gateways, else 1. A"
+              + " host that joined before keeps its servers, and only the missing servers are"
+              + " added.")
+  private Integer archives;
+
+  @Option(
+      names = "--proxies",
+      paramLabel = "N",
+      description = "Number of proxies on the host. Default: 0.")
+  private int proxies;
+
+  @Option(
+      names = "--storages",
+      paramLabel = "N",
+      description = "Number of storage servers on the host. Default: 0.")
+  private int storages;
+
+  @Option(
+      names = "--workers",
+      paramLabel = "N",
+      description =
+          "Number of workers on the host. Default: 1 for the second host of the group,"
+              + " otherwise 0. A second worker lets runs continue while this host's worker is down.")
+  private Integer workers;
+
+  @Option(
+      names = "--gateways",
+      paramLabel = "N",
+      description =
+          "Number of gateways on the host. Default: 0. A second gateway keeps the console available while this host is down.")
+  private int gateways;
+
+  @Option(
+      names = "--label",
+      paramLabel = "LABEL=VALUE",
+      description = "Location of the host, such as rack=r2.")
+  private Map<String, String> labels = Map.of();
+
+  /**
+   * @param line the argument for 'backstay join'
+   */
+  record Invited(String host, List<String> servers, Instant until, String line) {}
+
+  @Override
+  public Integer call() throws Exception {
+    Names.requireNew("host", host);
+    Hosts.requireName(address.orElse(host));
+    GroupFile group = shell.group();
+    requireReady(group);
+    Layout layout = shell.layout();
+    Map<String, Role> servers = present(group);
+    boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
+    if (servers.isEmpty() || hasNumbers) servers.putAll(missing(layout, servers));
+    new MisusedInvitations(layout).remove(host);
+    String line =
+        Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.time());
+    Instant until = Invitation.of(layout, host).orElseThrow().until();
+    shell.note(
+        "%s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
+            .formatted(host, Invitation.words(servers)));
+    print(new Invited(host, List.copyOf(servers.keySet()), until, line), Invited::line);
+    return 0;
+  }
+
+  private void requireReady(GroupFile group) throws RefusedException, IOException {
+    Refusal refusal =
+        Refusal.of(RefusalCode.WRONG_STATE, "other hosts cannot join yet")
+            .attempted("invite " + host);
+    if (!group.isOfFirstHost())
+      throw new RefusedException(
+          refusal
+              .found("only %s, the first host, can invite hosts".formatted(group.catalog().host()))
+              .next("ssh %s backstay host invite %s".formatted(group.catalog().host(), host)));
+    if (group.hosts().isEmpty())
+      throw new RefusedException(
+          refusal
+              .found("the servers of this group accept local connections only")
+              .next(
+                  "run backstay down, then restart with this host's name or IP address:"
+                      + " backstay up --address ADDRESS"));
+    if (host.equals(group.node()))
+      throw new RefusedException(
+          refusal.found("%s is the name of this host".formatted(host)).next("give another name"));
+    boolean hasKit =
+        KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase).isPresent();
+    if (!hasKit)
+      throw new RefusedException(
+          refusal
+              .found(
+                  "there is no recovery kit: if this host were lost, the copies on the new"
+                      + " host would be unusable")
+              .next("backstay kit write FILE; then run this command again"));
+  }
+
+  private Map<String, Role> present(GroupFile group) throws IOException, InterruptedException {
+
+    Map<String, Role> present = new TreeMap<>();
+    Membership known = shell.localGroup().client(group).servers().membership();
+    for (ServerRecord server : known.servers())
+      if (server.node().equals(host) && !known.hasRetired(server.name()))
+        present.put(server.name(), server.role());
+    return present;
+  }
+
+  /**
+   * The servers that the host still lacks. Server names in an unused invitation remain reserved.
+   */
+  private Map<String, Role> missing(Layout layout, Map<String, Role> present)
+      throws IOException, InterruptedException, RefusedException {
+    Map<Role, Integer> wished = new EnumMap<>(Role.class);
+    wished.put(Role.STORAGE, storages);
+    wished.put(Role.PROXY, proxies);
+    wished.put(
+        Role.ARCHIVE, archives != null ? archives : storages + proxies + gateways == 0 ? 1 : 0);
+    wished.put(Role.GATEWAY, gateways);
+    wished.put(Role.WORKER, workers != null ? workers : hasOtherWorker() ? 0 : 1);
+    for (var role : wished.entrySet())
+      if (role.getValue() < 0 || role.getValue() > SERVERS_MAX)
+        throw new IllegalArgumentException(
+            "expected 0 to %d servers with role %s; got %d"
+                .formatted(SERVERS_MAX, role.getKey().word(), role.getValue()));
+    if (present.isEmpty() && wished.values().stream().mapToInt(Integer::intValue).sum() == 0)
+      throw new IllegalArgumentException("a host needs at least one server to join the group");
+    wished.replaceAll(
+        (role, count) -> Math.max(0, count - Collections.frequency(present.values(), role)));
+    Optional<Invitation> unused =
+        Invitation.of(layout, host)
+            .filter(one -> one.key().isEmpty())
+            .filter(one ->
+                wished.entrySet().stream()
+                    .allMatch(role ->
+                        Collections.frequency(one.servers().values(), role.getKey())
+                            == role.getValue()
+                                + Collections.frequency(present.values(), role.getKey())));
+    return unused.isPresent()
+        ? unused.get().servers()
+        : shell.localGroup().processes().nameServers(wished, shell::note);
+  }
+
+  /** The group needs workers on only two hosts (rule N9). */
+  private boolean hasOtherWorker() throws IOException, InterruptedException, RefusedException {
+    GroupFile group = shell.group();
+    return shell.client().servers().all().stream()
+        .anyMatch(server ->
+            server.role() == Role.WORKER
+                && !server.node().equals(group.node())
+                && !server.node().equals(host));
+  }
+}

@@ -1,0 +1,43 @@
+package io.backstay.cli.host;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.status.StatusClient;
+import java.util.List;
+import picocli.CommandLine.Command;
+
+/** {@code host list}. */
+@Command(
+    name = "list",
+    description =
+        "List the hosts of the group with their addresses and servers, and the earliest"
+            + " certificate expiry on each. Certificates are renewed six months before they expire.",
+    footer = {"  backstay host list", "  backstay host list -o json"})
+final class ListHostsCommand extends ShellCommand {
+
+  @Override
+  public Integer call() throws Exception {
+    List<StatusClient.ListedHost> hosts = shell.client().status().hosts();
+    shell.output().list(hosts, () -> text(hosts));
+    return 0;
+  }
+
+  private static String text(List<StatusClient.ListedHost> hosts) {
+    Table table = new Table("host", "address", "servers", "state", "certificate");
+    for (StatusClient.ListedHost host : hosts)
+      table.row(
+          host.hasCatalog() ? host.host() + " (first host)" : host.host(),
+          host.address(),
+          String.join(", ", host.servers()),
+          state(host),
+          host.certificateDaysLeft().map(days -> days + " days").orElse(null));
+    return table.toString();
+  }
+
+  private static String state(StatusClient.ListedHost host) {
+    if (host.away().isEmpty()) return "UP";
+    return host.away().size() == host.servers().size()
+        ? "no answer"
+        : "no answer: " + String.join(", ", host.away());
+  }
+}

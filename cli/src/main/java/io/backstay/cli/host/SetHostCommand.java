@@ -1,0 +1,99 @@
+package io.backstay.cli.host;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.host.LocalGroup;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Hosts;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
+import io.backstay.net.HostPort;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code host set} (rule N6). */
+@Command(
+    name = "set",
+    description =
+        "Change the address that other hosts use to reach this host. This host's servers keep"
+            + " their ports, and storage servers, proxies and archives do not need to be restarted."
+            + " The servers must already be reachable at the new address. If this is the first"
+            + " host, the other hosts reconnect to it within a minute.",
+    footer = "  backstay host set h2 --address 10.0.0.2")
+final class SetHostCommand extends ShellCommand {
+  @Parameters(paramLabel = "HOST", description = "Name of the host in the group.")
+  private String host;
+
+  @Option(
+      names = "--address",
+      required = true,
+      paramLabel = "ADDRESS",
+      description = "The host's new name or IP address.")
+  private String address;
+
+  record Changed(String host, String address, List<String> servers) {}
+
+  @Override
+  public Integer call() throws Exception {
+    GroupFile group = shell.group();
+    Hosts.requireName(address);
+    String attempted = "use %s at %s".formatted(host, address);
+    if (group.isOfFirstHost() && host.equals(group.node())) return announce(group, attempted);
+    OtherHost other = OtherHost.find(shell, host, attempted);
+    List<ServerRecord> moved = new ArrayList<>();
+    for (ServerRecord server : other.servers())
+      moved.add(
+          server.withAddress(new HostPort(address, GroupFile.port(server.address())).toString()));
+    for (ServerRecord server : moved) requireThere(group, server, attempted);
+    for (ServerRecord server : moved) shell.client().servers().readdress(server);
+    print(moved);
+    return 0;
+  }
+
+  /** Announces this host's new address, because the other hosts know only the old one. */
+  private int announce(GroupFile group, String attempted)
+      throws IOException, InterruptedException, RefusedException {
+    boolean listens =
+        group.hosts().filter(hosts -> hosts.listen().equals(Hosts.EVERYWHERE)).isPresent();
+    if (!listens)
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the servers do not listen on all addresses")
+              .attempted(attempted)
+              .next("backstay down; then: backstay up --address %s".formatted(address)));
+    Hosts.requireUsable(address, Hosts.EVERYWHERE);
+    LocalGroup local = shell.localGroup();
+    print(local.processes().announce(address, local.connection(), shell::note).servers());
+    return 0;
+  }
+
+  private void print(List<ServerRecord> moved) {
+    Changed changed = new Changed(host, address, moved.stream().map(ServerRecord::name).toList());
+    print(
+        changed,
+        _ ->
+            "%s is now reachable at %s (servers: %s)"
+                .formatted(host, address, String.join(", ", changed.servers())));
+  }
+
+  /** Also checks the certificate, to verify that the expected server is at this address. */
+  private void requireThere(GroupFile group, ServerRecord server, String attempted)
+      throws RefusedException, InterruptedException {
+    try {
+      shell.localGroup().connection().requireReachable(group, server);
+    } catch (IOException e) {
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.UNREACHABLE,
+                  "%s does not answer at the new address".formatted(server.name()))
+              .attempted(attempted)
+              .found(String.valueOf(e.getMessage()))
+              .next(
+                  "first assign the new address to the host, then start its servers: backstay up"));
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.placement.ChangePrimaryWorkflow;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code primary set}. */
+@Command(
+    name = "primary",
+    description =
+        "Choose the primary archive of a volume. Restores and backups use that archive by default.",
+    footer = "  backstay primary set vol1 a1")
+public final class ReplicaCommands {
+  private ReplicaCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new ReplicaCommands()).addSubcommand(new Set().in(shell));
+  }
+
+  @Command(
+      name = "set",
+      description =
+          "Make another archive the primary, even if the current primary is down. Clients and"
+              + " servers continue without a restart. The new primary must have an up-to-date copy"
+              + " of the volume: see 'backstay synchronize' and 'backstay replicate'.",
+      footer = {
+        "  backstay primary set vol1 a1",
+        "  backstay primary set --all a1                 each volume that has a copy there",
+        "  backstay primary set vol1 a1 --accept-gap     a1 lacks the newest points"
+      })
+  public static final class Set extends ShellCommand {
+    @Parameters(
+        arity = "1..2",
+        paramLabel = "NAME ARCHIVE",
+        description =
+            "The volume name, followed by the new primary archive. With --all, specify only"
+                + " the archive.")
+    private List<String> names;
+
+    @Option(
+        names = "--all",
+        description =
+            "Switch all volumes with a copy on the new primary, a few at a time. If a volume"
+                + " fails, the others continue.")
+    private boolean all;
+
+    @Option(
+        names = "--accept-gap",
+        description =
+            "Switch even if the new primary lacks points that another archive has. No points"
+                + " are deleted.")
+    private boolean acceptGap;
+
+    @Override
+    public Integer call() throws Exception {
+      if (names.size() != (all ? 1 : 2))
+        throw new IllegalArgumentException(
+            "specify a volume and an archive (backstay primary set vol1 a1), or --all and an"
+                + " archive (backstay primary set --all a1)");
+      String archive = names.getLast();
+      if (!all) return run(new ChangePrimaryWorkflow.Input(names.getFirst(), archive, acceptGap));
+      var input =
+          new ForEachVolumeWorkflow.Input(
+              "*", "ChangePrimary", Map.of("to", archive, "acceptGap", acceptGap));
+      print(
+          new RunPrinter(shell).follow(shell.client().runs().start(input)),
+          run -> archive + " is the primary archive of " + String.join(", ", run.result().done()));
+      return 0;
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package io.backstay.cli.run;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.schedule.ListedSchedule;
+import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.Turns;
+import java.util.List;
+import picocli.CommandLine.Command;
+
+/** {@code schedule list}: lists the catalog's schedules, with their runs from Temporal. */
+@Command(
+    name = "list",
+    description =
+        "List schedules, with the time of the next run and the result of the last run. Exit"
+            + " code 3: Temporal, which starts the runs, does not answer.",
+    footer = "  backstay schedule list -o json")
+final class ListSchedulesCommand extends ShellCommand {
+
+  @Override
+  public Integer call() throws Exception {
+    Partial<List<ListedSchedule>> rows = shell.client().schedules().list();
+    shell.output().list(rows.value(), () -> table(rows.value()));
+    rows.missing().values().forEach(shell::note);
+    return rows.missing().isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+  }
+
+  private static String table(List<ListedSchedule> rows) {
+    if (rows.isEmpty()) return "no schedules; for examples, see: backstay schedule add --help";
+    Table table = new Table("schedule", "run", "volumes", "when", "next", "last", "outcome");
+    for (ListedSchedule row : rows)
+      table.row(
+          row.schedule(),
+          run(row),
+          row.volumes(),
+          row.when(),
+          row.paused() ? "paused" : row.next().map(Quantity::time).orElse(null),
+          row.last().map(Quantity::time).orElse(null),
+          row.outcome().orElse(null));
+    return table.toString();
+  }
+
+  /** Such as "replicate to a1 at 50MiB/s, merged". */
+  private static String run(ListedSchedule row) {
+    StringBuilder words = new StringBuilder(row.run());
+    if (row.with().containsKey("to")) words.append(" to ").append(row.with().get("to"));
+    if (row.with().containsKey("archive")) words.append(" at ").append(row.with().get("archive"));
+    if (row.with().containsKey(RetentionSchedules.AUTOMATIC)) words.append(", by 'retain set'");
+    if (row.with().containsKey("rateLimit"))
+      words.append(" at ").append(row.with().get("rateLimit"));
+    if (row.with().containsKey("merge")) words.append(", merged");
+    if (row.atOnce() != Turns.AT_ONCE_DEFAULT) words.append(", %d at once".formatted(row.atOnce()));
+    return words.toString();
+  }
+}

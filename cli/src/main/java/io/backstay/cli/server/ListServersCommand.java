@@ -1,0 +1,44 @@
+package io.backstay.cli.server;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.status.StatusClient;
+import io.backstay.client.status.StatusReport;
+import io.backstay.model.Names;
+import io.backstay.model.ServerRecord;
+import java.util.List;
+import picocli.CommandLine.Command;
+
+/** {@code server list}. */
+@Command(
+    name = "list",
+    description =
+        "List each server's host, labels, address and state, when it last answered, and the volumes that depend on"
+            + " it. A volume depends on its storage server, its proxies and the archives that store"
+            + " it. Exit code 3: a server did not answer.",
+    footer = {"  backstay server list", "  backstay server list -o json"})
+public final class ListServersCommand extends ShellCommand {
+  @Override
+  public Integer call() throws Exception {
+    return print(shell.client().status().servers(), ListServersCommand::text, "list the servers");
+  }
+
+  static String text(List<StatusClient.ListedServer> servers) {
+    Table table =
+        new Table("server", "role", "node", "labels", "address", "state", "last seen", "volumes");
+    for (StatusClient.ListedServer server : servers)
+      table.row(
+          server.name(),
+          server.role().word(),
+          server.node(),
+          server.labels().isEmpty() ? null : ServerRecord.words(server.labels()),
+          server.address(),
+          server.state(),
+          server.state() == StatusReport.State.UP
+              ? "now"
+              : server.lastSeen().map(Quantity::time).orElse(null),
+          server.volumes().isEmpty() ? null : Names.some(server.volumes()));
+    return table.toString();
+  }
+}

@@ -1,0 +1,56 @@
+package io.backstay.cli.server;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.server.ServerClient;
+import io.backstay.model.ServerRecord;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code server set} (rule R7). */
+@Command(
+    name = "set",
+    description =
+        "Change the labels of a server without restarting it. Labels describe the server's"
+            + " location. 'backstay volume add --copies 2 --spread rack' uses them, and 'backstay"
+            + " status' warns when all copies of a volume are in one rack.",
+    footer = {
+      "  backstay server set a0 --label datacenter=tokyo --label rack=r1",
+      "  backstay server set a0 --remove-label rack"
+    })
+public final class SetServerCommand extends ShellCommand {
+
+  @Parameters(paramLabel = "NAME", description = "Name of the server.")
+  private String server;
+
+  @Option(
+      names = "--label",
+      paramLabel = "LABEL=VALUE",
+      description = "Add or change a label, such as rack=r1. Other labels are kept.")
+  private Map<String, String> labels = Map.of();
+
+  @Option(names = "--remove-label", paramLabel = "LABEL", description = "Remove a label.")
+  private List<String> removed = List.of();
+
+  @Override
+  public Integer call() throws Exception {
+    if (labels.isEmpty() && removed.isEmpty())
+      throw new IllegalArgumentException("nothing to change: specify --label or --remove-label");
+    for (String label : removed)
+      if (labels.containsKey(label))
+        throw new IllegalArgumentException(
+            "label '%s' cannot be both set and removed".formatted(label));
+    ServerRecord.checked(labels);
+    print(shell.client().servers().label(server, labels, removed), SetServerCommand::text);
+    return 0;
+  }
+
+  private static String text(ServerClient.Changed changed) {
+    String now = changed.labels().isEmpty() ? "no labels" : ServerRecord.words(changed.labels());
+    return "%s: %s%s"
+        .formatted(
+            changed.server(), now, changed.labels().equals(changed.before()) ? ", as before" : "");
+  }
+}

@@ -1,0 +1,149 @@
+package io.backstay.cli.vm;
+
+import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Sizes;
+import io.backstay.client.machine.MachineAddition;
+import io.backstay.client.schedule.Keep;
+import io.backstay.client.schedule.NewPolicy;
+import io.backstay.model.Names;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.workflow.core.Span;
+import java.nio.file.Path;
+import java.time.ZoneId;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code vm add}. */
+@Command(
+    name = "add",
+    description = {
+      "Back up a virtual machine on any host. Each disk becomes a volume named after the VM: web-vda, web-vdb. The volume web-definition holds its definition, UEFI variables, TPM state and small CD images. Disks that are attached later are added by the next backup.",
+      "No data is read unless you specify --schedule. Repeat the command to change a setting."
+    },
+    footer = {
+      "  backstay vm add web --schedule 1h --keep 14d,12m --copy a1",
+      "  backstay vm add --all --schedule 1d --keep 30d",
+      "  backstay vm add db --exclude vdc --scratch /srv/scratch --scratch-limit 50G"
+    })
+final class AddVmCommand extends ShellCommand {
+
+  @Mixin private VmCommands.Which which;
+
+  @Option(
+      names = "--disk",
+      split = ",",
+      paramLabel = "TARGET",
+      description =
+          "Only these of the present disks, such as vda,vdb. Replaces earlier exclusions.")
+  private List<String> only = List.of();
+
+  @Option(
+      names = "--exclude",
+      split = ",",
+      paramLabel = "PART",
+      description = "Leave out these disks or other parts, such as vdc or hostdev0.")
+  private List<String> excluded = List.of();
+
+  @Option(
+      names = "--archive",
+      split = ",",
+      paramLabel = "SERVER",
+      description =
+          "Archives that store a new VM; the first one is the primary. Default: Backstay chooses one.")
+  private List<String> archives = List.of();
+
+  @Option(
+      names = "--scratch",
+      paramLabel = "DIR",
+      description =
+          "Directory on the VM's host for the blocks that the guest overwrites during a backup. Default: that of each disk.")
+  private Path scratch;
+
+  @Option(
+      names = "--scratch-limit",
+      paramLabel = "SIZE",
+      converter = Sizes.class,
+      description =
+          "The most scratch space for one backup. Default: what the file system can spare.")
+  private Long scratchBytesMax;
+
+  @ArgGroup(exclusive = false)
+  private Policy policy;
+
+  /** The options that add a policy. */
+  static final class Policy {
+    @Option(
+        names = "--schedule",
+        required = true,
+        paramLabel = "TIME",
+        description =
+            "Back up now, and again at this interval: 1h, 1d. Adds a policy named after the VM, or 'vms' with --all.")
+    private String interval;
+
+    @Option(
+        names = "--keep",
+        paramLabel = "LIST",
+        description =
+            "How long to keep points, such as 14d,12m; see 'policy add'. Default: all points are kept.")
+    private String keep;
+
+    @Option(
+        names = "--copy",
+        split = ",",
+        paramLabel = "SERVER",
+        description = "Archives that receive a copy of each point.")
+    private List<String> copies = List.of();
+
+    NewPolicy named(String name, String volumes) {
+      Optional<RetentionPolicy> kept =
+          Optional.ofNullable(keep).map(text -> Keep.parse(text, ZoneId.systemDefault()));
+      return new NewPolicy(
+          name, volumes, Span.parse(interval), kept, copies, Optional.empty(), Optional.empty());
+    }
+  }
+
+  @Override
+  public Integer call() throws Exception {
+    var addition =
+        new MachineAddition(
+            which.vm(),
+            which.on(),
+            only,
+            excluded,
+            archives,
+            Optional.ofNullable(scratch).map(path -> path.toAbsolutePath().normalize().toString()),
+            Optional.ofNullable(scratchBytesMax),
+            Optional.ofNullable(policy).map(given -> given::named));
+    MachineAddition.Added added =
+        shell
+            .client()
+            .machines()
+            .add(
+                addition,
+                new RunPrinter(shell),
+                warning -> shell.output().say("warning: " + warning));
+    String with =
+        added.accessories().isEmpty()
+            ? ""
+            : " (with %s)".formatted(String.join(", ", added.accessories()));
+    String next =
+        policy == null
+            ? "to back up now: backstay backup hash '%s'".formatted(added.selection())
+            : "backed up every " + policy.interval;
+    print(
+        added,
+        _ ->
+            added.vms().isEmpty()
+                ? "no virtual machines yet; new ones will be added"
+                : "%s: %s%s; %s"
+                    .formatted(Names.some(added.vms()), Names.some(added.volumes()), with, next));
+    if (policy == null || policy.keep == null) RetentionText.tell(shell, added.volumes());
+    return 0;
+  }
+}

@@ -1,0 +1,210 @@
+package io.backstay.cli.vm;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.LocalTime;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.machine.MachineRestore;
+import io.backstay.model.MachinePreview;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code vm restore}. */
+@Command(
+    name = "restore",
+    description = {
+      "Restore a virtual machine's definition and all its disks to the same moment. Default: the newest moment at which all disks have a point. If the command is interrupted, the restore continues; repeat the command to follow it.",
+      "With --as, a new VM is created. Its network links are down so that it does not disturb the original.",
+      "With --in-place, the restored disks are attached to the VM itself, which must be shut down. The current disk files are left unchanged, and the VM keeps any disks that are not backed up.",
+      "With --on alone, the VM moves to that host and is backed up from there. Its own host must confirm that it is off, or be named with --lost; otherwise, you get a copy."
+    },
+    footer = {
+      "  backstay vm restore web --as web-test --start",
+      "  backstay vm restore web --in-place --at '2026-11-21 08:00'",
+      "  backstay vm restore db --in-place --device vdb=/dev/vg/db-new",
+      "  backstay vm restore web --on h2 --lost h1 --start"
+    })
+final class RestoreVmCommand extends ShellCommand {
+
+  @Parameters(
+      paramLabel = "VM",
+      description =
+          "Name or UUID of the virtual machine. You can also restore a VM that no longer exists.")
+  private String name;
+
+  @Option(
+      names = "--as",
+      paramLabel = "NAME",
+      description = "Create a new virtual machine with this name.")
+  private String newName;
+
+  @Option(
+      names = "--in-place",
+      description = "Attach the restored disks to the VM itself, which must be shut down.")
+  private boolean inPlace;
+
+  @Option(
+      names = "--on",
+      paramLabel = "HOST",
+      description = "The host that gets the VM. Default: the VM's own host.")
+  private String host;
+
+  @Option(
+      names = "--lost",
+      paramLabel = "HOST",
+      description = "The VM's own host. You confirm that it is switched off or destroyed.")
+  private String lost;
+
+  @Option(
+      names = "--at",
+      paramLabel = "TIME",
+      description = "Restore the last backup up to this time, such as '2026-11-21 08:00'.")
+  private String at;
+
+  @Option(
+      names = "--archive",
+      paramLabel = "SERVER",
+      description = "Read from this archive. Default: any that has the moment.")
+  private String archive;
+
+  @Option(
+      names = "--to",
+      paramLabel = "DIR",
+      description =
+          "Directory for the new disks, on the host that gets the VM. Default: that of its present disks, or /var/lib/libvirt/images.")
+  private Path directory;
+
+  @Option(
+      names = "--without",
+      split = ",",
+      paramLabel = "TARGET",
+      description = "Do not restore these disks, such as vdb.")
+  private List<String> without = List.of();
+
+  @Option(
+      names = "--format",
+      paramLabel = "FORMAT",
+      description =
+          "Format of the new disk files: raw or qcow2. Default: qcow2 if the disk had that format, otherwise raw. A qcow2 file is converted from a raw copy, which takes longer and needs temporary space.")
+  private String format;
+
+  @Option(
+      names = "--device",
+      paramLabel = "TARGET=PATH",
+      description =
+          "Restore a disk to an empty block device instead of a file, such as vdb=/dev/vg/data. Repeat it for other disks.")
+  private Map<String, String> devices = new TreeMap<>();
+
+  @Option(
+      names = "--start",
+      description = "Start the VM immediately. Its data is copied while it runs.")
+  private boolean starts;
+
+  @Option(
+      names = "--dry-run",
+      description = "Check the host and show what would be restored. Change nothing.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--yes",
+      description = "Approve host devices, paths and QEMU arguments, or a copy, without asking.")
+  private boolean yes;
+
+  @Option(names = "--detach", description = "Start the restore and return without waiting for it.")
+  private boolean detach;
+
+  @Override
+  public Integer call() throws Exception {
+    var request =
+        new MachineRestore(
+            name,
+            Optional.ofNullable(newName),
+            inPlace,
+            Optional.ofNullable(host),
+            Optional.ofNullable(lost),
+            Optional.ofNullable(at)
+                .map(text -> LocalTime.ofThisMachine().read(text, shell.time().now())),
+            Optional.ofNullable(archive),
+            Optional.ofNullable(directory)
+                .map(path -> path.toAbsolutePath().normalize().toString()),
+            starts,
+            without,
+            Optional.ofNullable(format),
+            devices);
+    MachineRestore.Prepared prepared = shell.client().machines().previewRestore(request);
+    if (dryRun) {
+      MachinePreview preview =
+          prepared
+              .preview()
+              .orElseThrow(() ->
+                  new RefusedException(
+                      RefusalCode.ALREADY_RUNNING, "this restore is already running"));
+      print(preview, _ -> text(prepared, preview));
+      return 0;
+    }
+    confirm(questions(prepared));
+    if (prepared.replaces().isPresent())
+      shell.client().runs().terminate(prepared.input().workflowId());
+    return run(prepared.input(), RunPrinter.Stay.of(detach));
+  }
+
+  private static String text(MachineRestore.Prepared prepared, MachinePreview preview) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "would restore %s on %s to %s"
+            .formatted(preview.vm(), prepared.host(), Quantity.time(preview.time())));
+    for (MachinePreview.Disk disk : preview.disks())
+      lines.add(
+          "  %s: %s from %s to %s"
+              .formatted(
+                  disk.target(),
+                  Quantity.bytes(disk.sizeBytes()),
+                  disk.copies().getFirst().archive(),
+                  disk.path()));
+    preview.warnings().forEach(warning -> lines.add("warning: " + Quantity.times(warning)));
+    lines.addAll(questions(prepared));
+    return String.join("\n", lines);
+  }
+
+  /** What the operator has not asked for, and must agree to. */
+  private static List<String> questions(MachineRestore.Prepared prepared) {
+    List<String> lines = new ArrayList<>();
+    prepared
+        .whyCopy()
+        .ifPresent(
+            why -> lines.add("the restored VM will be a copy with its network links down: " + why));
+    prepared
+        .replaces()
+        .ifPresent(other ->
+            lines.add(
+                "an earlier restore on %s is given up. That host does not respond; make sure that it is off"
+                    .formatted(other)));
+    for (String resource : prepared.preview().map(MachinePreview::hostResources).orElse(List.of()))
+      lines.add("the VM will get access to this on %s: %s".formatted(prepared.host(), resource));
+    return lines;
+  }
+
+  private void confirm(List<String> questions) throws RefusedException, IOException {
+    if (questions.isEmpty()) return;
+    if (!yes && !shell.answers())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.GRANT_REQUIRED, "the restore needs your confirmation")
+              .attempted("restore " + name)
+              .found(String.join(System.lineSeparator(), questions))
+              .next("add --yes to confirm"));
+    questions.forEach(shell.output()::say);
+    if (!yes) Confirmation.type(shell, "Type 'yes' to continue: ", "yes");
+  }
+}

@@ -1,0 +1,82 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.client.volume.VolumeClient;
+import io.backstay.host.attach.Attachment;
+import io.backstay.host.attach.LocalAttachment;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.AttachmentStatus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume attach}. */
+@Command(
+    name = "attach",
+    description = {
+      "Make a logged volume available as the block device /dev/backstay/NAME, now and after every reboot. While its storage server restarts, requests wait instead of failing.",
+      "Run this as root, on the host of the volume's storage server. Backstay never formats a volume."
+    },
+    footer = {
+      "  backstay volume attach db",
+      "  mkfs.ext4 /dev/backstay/db",
+      "  backstay volume attach db --mount /srv/db"
+    })
+final class AttachVolumeCommand extends VolumeCommand {
+  @Option(
+      names = "--mount",
+      paramLabel = "DIR",
+      description = "Also mount the volume's file system at this empty or new directory.")
+  private Path mountPoint;
+
+  @Option(
+      names = "--mount-options",
+      paramLabel = "OPTIONS",
+      description = "With --mount: options for mount(8), such as noatime,discard.")
+  private String mountOptions = "";
+
+  /**
+   * @param startsAtBoot whether the host attaches the volume at boot; if not, 'backstay up' does
+   */
+  record Attached(String volume, AttachmentStatus attachment, boolean startsAtBoot) {}
+
+  @Override
+  public Integer call() throws Exception {
+    if (mountPoint == null && !mountOptions.isEmpty())
+      throw new IllegalArgumentException("--mount-options requires --mount");
+    Optional<String> directory =
+        mountPoint == null ? Optional.empty() : Optional.of(mountPoint.toFile().getCanonicalPath());
+    print(
+        attach(shell, new Attachment(volume, directory, mountOptions)), AttachVolumeCommand::text);
+    return 0;
+  }
+
+  static Attached attach(Shell shell, Attachment wanted)
+      throws RefusedException, IOException, InterruptedException {
+    String volume = wanted.volume();
+    VolumeClient volumes = shell.client().volumes();
+    LocalAttachment local = shell.attachments().of(volumes.record(volume));
+    local.attach(wanted, volumes.serving(volume, null)::attach);
+    AttachmentStatus status =
+        volumes
+            .serving(volume, null)
+            .attachment()
+            .orElseThrow(() -> new IOException(volume + " was detached in the meantime"));
+    if (status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)))
+      shell.note(
+          "the kernel's NBD driver is not available here, so this device uses FUSE, which is slower");
+    return new Attached(volume, status, local.startsAtBoot());
+  }
+
+  static String text(Attached attached) {
+    return "%s: attached as %s%s, now and %s"
+        .formatted(
+            attached.volume,
+            attached.attachment.path(),
+            attached.attachment.mountPoint().map(" and mounted at "::concat).orElse(""),
+            attached.startsAtBoot ? "at every boot" : "whenever the group starts");
+  }
+}

@@ -1,0 +1,112 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DryRun;
+import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.client.GroupClient;
+import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.client.volume.ClearEffect;
+import io.backstay.model.Names;
+import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume clear}. */
+@Command(
+    name = "clear",
+    description =
+        "Remove a volume from the group and delete all its restorable points. For 7 days,"
+            + " 'backstay undelete' can recover the volume, unless the archive's disk fills up. The"
+            + " data in the volume is kept. For a logged volume, the log is first written to its"
+            + " data device; a data file that Backstay created is renamed, and the new name is"
+            + " printed. Shows what will be deleted and asks you to type the volume's name. The"
+            + " command is refused while an NBD client is connected. If you name a quarantined"
+            + " copy, such as vol0~3f2a9c01, only that copy is deleted, permanently. To purge a"
+            + " volume cleared at least a day ago, specify the name that 'undelete' lists.",
+    footer = "  backstay volume clear vol0 --dry-run")
+public final class DeleteVolumeCommand extends VolumeCommand {
+  @Option(
+      names = "--delete-data",
+      description =
+          "Also delete the data of a logged volume, if Backstay created its data file."
+              + " 'undelete' can still recover it. A device or file that you supplied is kept. If"
+              + " the log cannot be written to the data device, the writes in the log are lost.")
+  private boolean deleteData;
+
+  @Option(
+      names = "--dry-run",
+      description = "Show what would be deleted and what would be kept. Changes nothing.")
+  private boolean dryRun;
+
+  @Option(names = "--yes", description = "Do not ask for confirmation.")
+  private boolean yes;
+
+  @Override
+  public Integer call() throws Exception {
+    var input = new ClearVolumeWorkflow.Input(volume, deleteData, null);
+    GroupClient client = shell.client();
+    ClearEffect effect = client.volumes().previewClear(input);
+    if (dryRun) {
+      print(effect, DeleteVolumeCommand::text);
+      return 0;
+    }
+    DryRunObstacles.requireNone(effect.obstacles());
+    client.runs().requireAvailable();
+    shell.output().say(text(effect));
+    String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
+    if (!yes) new Confirmation(shell).ask(volume, what);
+    String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
+    print(
+        new RunPrinter(shell).follow(client.runs().start(input)),
+        run -> ResultTexts.text(run.result(), aboutData) + unwritten(effect, run.result()));
+    return 0;
+  }
+
+  private static String text(ClearEffect effect) {
+    List<String> lines = new ArrayList<>();
+    lines.add("clearing %s:".formatted(effect.volume()));
+    for (ClearEffect.Points points : effect.points())
+      lines.add(
+          "  points at %s: %s"
+              .formatted(
+                  points.archive(),
+                  points
+                      .count()
+                      .map(count -> count == 0 ? "none" : count + " DELETED")
+                      .orElse(
+                          "all DELETED; the archive does not answer, so the count is unknown")));
+    lines.add("  data at %s: %s".formatted(effect.storage(), fate(effect)));
+    boolean isEmpty = effect.points().stream().allMatch(at -> at.count().equals(Optional.of(0)));
+    if (!isEmpty && !Names.isSetAside(effect.volume()))
+      lines.add(
+          "  to undo within 7 days, unless the disk is full: backstay undelete " + effect.volume());
+    lines.addAll(DryRun.lines(effect.obstacles()));
+    return String.join("\n", lines);
+  }
+
+  private static String unwritten(ClearEffect effect, ClearVolumeWorkflow.Result result) {
+    return effect.data() == ClearEffect.Fate.RENAMED && result.data() == null
+        ? "; the volume was never written to, so no data remains"
+        : "";
+  }
+
+  private static String fate(ClearEffect effect) {
+    return switch (effect.data()) {
+      case STAYS -> "stays in " + effect.path();
+      case RENAMED ->
+          "kept; the file %s is renamed, or deleted if it was never written to"
+              .formatted(effect.path());
+      case DELETED -> effect.path() + " is DELETED after 7 days, or sooner if the disk fills up";
+      case RELEASED -> "not affected, because the volume is retired";
+      case UNKNOWN ->
+          effect.path()
+              + "; the storage server does not answer, so Backstay cannot tell whether the"
+              + " file will be kept";
+    };
+  }
+}

@@ -1,0 +1,172 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.NbdAddress;
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeKind;
+import io.backstay.nbd.NbdClient;
+import io.backstay.pki.CertificateAuthority;
+import io.backstay.pki.ClientFiles;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.Period;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code volume client}: creates an NBD client certificate for the named volumes (rule K5). */
+@Command(
+    name = "client",
+    description =
+        "Create a certificate for a remote NBD client. The certificate grants access to the"
+            + " specified volumes only. The directory will contain ca-cert.pem, client-cert.pem and"
+            + " client-key.pem, as libnbd and QEMU expect. To renew the certificate, repeat the"
+            + " command before it expires.",
+    footer = {
+      "  backstay volume client vol0 --name db1 --to /srv/db1",
+      "  nbdinfo 'nbds://storage.example:10809/vol0?tls-certificates=/srv/db1'"
+    })
+final class VolumeCertificateCommand extends ShellCommand {
+  private static final int DAYS_MAX = 365;
+
+  @Parameters(arity = "1..*", paramLabel = "NAME", description = "Names of the volumes.")
+  private List<String> volumes;
+
+  @Option(
+      names = "--name",
+      required = true,
+      paramLabel = "CLIENT",
+      description = "Client name to use in the certificate and in the storage server's log.")
+  private String client;
+
+  @Option(
+      names = "--to",
+      required = true,
+      paramLabel = "DIR",
+      description =
+          "Directory for the files; created if needed. Use a separate directory for each client.")
+  private Path directory;
+
+  @Option(
+      names = "--days",
+      paramLabel = "N",
+      defaultValue = "365",
+      description =
+          "Days until the certificate expires, 1 to 365. A certificate cannot be" + " revoked.")
+  private int days;
+
+  /**
+   * @param nbdUri empty if the volume's storage listens on Unix sockets only
+   */
+  record Usable(String volume, Optional<String> nbdUri) {}
+
+  record Made(
+      String client,
+      List<Usable> volumes,
+      String caFile,
+      String certificateFile,
+      String keyFile,
+      Instant validUntil) {}
+
+  @Override
+  public Integer call() throws Exception {
+    Names.require("client", client);
+    if (days < 1 || days > DAYS_MAX) {
+      throw new IllegalArgumentException(
+          "--days %d: a certificate can be valid for 1 to %d days".formatted(days, DAYS_MAX));
+    }
+    GroupFile group = shell.group();
+    ClientFiles files = new ClientFiles(directory.toAbsolutePath().normalize());
+    List<Usable> usable = new ArrayList<>();
+    Map<String, Long> born = new HashMap<>();
+
+    for (String volume : volumes) {
+      ProtectionRecord record = served(volume);
+      usable.add(new Usable(volume, uri(record, files)));
+      born.put(volume, record.born().orElse(0L));
+    }
+    Made made = made(files, usable, issue(group, born, files));
+    shell.output().object(made, () -> text(made, files));
+    return 0;
+  }
+
+  private ProtectionRecord served(String volume)
+      throws RefusedException, IOException, InterruptedException {
+    ProtectionRecord record = shell.client().volumes().record(volume);
+    if (record.kind() == VolumeKind.LOGGED) return record;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NEEDS_LOG, "Backstay does not serve plain volumes")
+            .attempted("grant an NBD client access to " + volume));
+  }
+
+  private Instant issue(GroupFile group, Map<String, Long> born, ClientFiles files)
+      throws IOException, RefusedException {
+    try {
+      return CertificateAuthority.open(shell.layout().authority(), group.group(), shell.time())
+          .issueClient(client, born, Period.ofDays(days), files)
+          .getNotAfter()
+          .toInstant();
+    } catch (FileAlreadyExistsException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.NOT_EMPTY, "the directory contains other files")
+              .attempted("write a certificate for %s to %s".formatted(client, files.directory()))
+              .found("%s: %s".formatted(e.getFile(), e.getReason()))
+              .next("choose a separate directory for this client"));
+    }
+  }
+
+  /**
+   * Asks the storage server for the export name, which contains the volume's current content id.
+   */
+  private Optional<String> uri(ProtectionRecord record, ClientFiles files)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());
+    if (address.isEmpty()) return Optional.empty();
+    Optional<String> served = shell.client().volumes().serving(record.volume(), null).nbdUri();
+    String export = served.map(NbdClient::exportName).orElse(record.volume());
+    return Optional.of(address.get().uri(export, files.directory()));
+  }
+
+  private Made made(ClientFiles files, List<Usable> usable, Instant validUntil) {
+    return new Made(
+        client,
+        usable,
+        files.ca().toString(),
+        files.certificate().toString(),
+        files.key().toString(),
+        validUntil);
+  }
+
+  private static String text(Made made, ClientFiles files) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "%s can access %s until %s, using the files in %s:"
+            .formatted(
+                made.client,
+                String.join(", ", made.volumes.stream().map(Usable::volume).toList()),
+                Quantity.time(made.validUntil),
+                files.directory()));
+    for (Usable one : made.volumes) {
+      lines.add(
+          one.nbdUri
+              .map(uri -> "  nbdinfo '" + uri + "'")
+              .orElse(
+                  "  %s is served only on a Unix socket: nbdListen is not set in its storage server's configuration"
+                      .formatted(one.volume)));
+    }
+    return String.join("\n", lines);
+  }
+}

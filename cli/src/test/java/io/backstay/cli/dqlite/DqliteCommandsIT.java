@@ -1,0 +1,74 @@
+package io.backstay.cli.dqlite;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.CommandLines;
+import io.backstay.cli.harness.Answer;
+import io.backstay.twin.Schema;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the commands with a directory that dqlite 1.11.1 wrote. */
+class DqliteCommandsIT {
+  private static final String COPY =
+      Path.of(System.getProperty("backstay.root", ".."))
+          .resolve("wire-protocol/src/test/resources/dqlite/node1")
+          .toString();
+
+  @TempDir Path directory;
+
+  @Test
+  void oneCopyOutOfThreeCannotProveCompleteness() throws IOException {
+    JsonNode shown = json(10, "raft-inspect", "inspect", COPY);
+    assertThat(shown.path("newest").path("acknowledged").asText()).isEqualTo("UNKNOWN");
+    assertThat(shown.path("newest").path("members")).hasSize(3);
+    assertThat(shown.path("copies").path(0).path("lastIndex").asLong()).isEqualTo(1024);
+    assertThat(run("inspect", COPY).out()).contains("MAY BE MISSING: 1 of 3 voters");
+  }
+
+  @Test
+  void directoriesAreCreatedForTheNodesInTheFile() throws IOException {
+    String target = directory.resolve("ready").toString();
+    Path cluster = directory.resolve("cluster.yaml");
+    Files.writeString(cluster, "- Address: 10.0.0.7:9001\n  ID: 7\n  Role: 0\n");
+    String[] line = {"recover", COPY, "--cluster", cluster.toString(), "--to", target};
+    JsonNode made = json(0, "raft-recover", line).path("made");
+    assertThat(made).hasSize(1);
+    assertThat(Path.of(made.path(0).path("directory").asText()).resolve("info.yaml"))
+        .hasContent("Address: 10.0.0.7:9001\nID: 7\nRole: 0\n");
+    assertThat(run(line).exit()).as("nothing is overwritten").isEqualTo(4);
+  }
+
+  @Test
+  void anInvalidFileIsRefusedWithTheLineNumber() throws IOException {
+    Path cluster = Files.writeString(directory.resolve("cluster.yaml"), "- Adress: 10.0.0.7:9001");
+    Path target = directory.resolve("ready");
+    Answer ran = run("recover", COPY, "--cluster", cluster.toString(), "--to", target.toString());
+    assertThat(ran.exit()).isEqualTo(2);
+    assertThat(ran.err()).contains("line 1", "Adress", "ID: NUMBER");
+    assertThat(target).doesNotExist();
+  }
+
+  private JsonNode json(int exit, String schema, String... args) throws IOException {
+    List<String> line = new ArrayList<>(List.of(args));
+    line.addAll(List.of("-o", "json"));
+    Answer ran = run(line.toArray(String[]::new));
+    assertThat(ran.exit()).as(ran.err()).isEqualTo(exit);
+    JsonNode answer = Cbor.json().readTree(ran.out());
+    assertThat(Schema.of(schema).misfits(answer)).isEmpty();
+    return answer;
+  }
+
+  private Answer run(String... args) {
+    List<String> line = new ArrayList<>(List.of("raft"));
+    line.addAll(List.of(args));
+    return CommandLines.run(directory, line.toArray(String[]::new));
+  }
+}
