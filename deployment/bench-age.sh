@@ -80,8 +80,8 @@ age() {
   for gid in $((last / 8)) $((last / 2)) $((last - 1)); do
     settle
     timed_shell "export gid $gid and read a block" \
-      "qemu-io -r -f raw -c 'read 0 4k' \"\$($launcher export $volume --gid $gid --name bench $at -o json | jq -r .nbdUri)\""
-    bs export "$volume" --close bench >/dev/null
+      "qemu-io -r -f raw -c 'read 0 4k' \"\$($launcher export open $volume --gid $gid --name bench $at -o json | jq -r .nbdUri)\""
+    bs export close "$volume" bench >/dev/null
   done
   settle
   # The newest point is made of the second image and the last nine tenths of the diffs.
@@ -96,8 +96,8 @@ age() {
   du -sh --apparent-size "$files/diffs/index" "$files/diffs" | sed "s|$files/||"
   sleep 65 # An idle archive empties its caches.
   heap_of_a0
-  bs retain set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
-  timed_shell "retention removes the oldest day" "$launcher retain $volume $at"
+  bs retention set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
+  timed_shell "retention removes the oldest day" "$launcher retention apply $volume $at"
   restored "$volume" "$last" "$last"
   [[ $(pid_of a0) == "$started" ]] || die 1 "the archive was restarted: see its log"
   peaks
@@ -120,8 +120,8 @@ age_pool() {
   timed "scrub" verify --full
   sleep 65 # An idle archive empties its caches.
   heap_of_a0
-  bs retain set "$volume" --keep-within $(((points - points / 7) * 5))s >/dev/null
-  timed_shell "retention removes the oldest seventh" "$launcher retain $volume $at"
+  bs retention set "$volume" --keep-within $(((points - points / 7) * 5))s >/dev/null
+  timed_shell "retention removes the oldest seventh" "$launcher retention apply $volume $at"
   rm -r "$(pool_disk 1)" "$(pool_disk 2)"
   until [[ $(pool_state a0) == restore[-_]only ]]; do sleep 1; done
   say "two disks are missing now"
@@ -136,7 +136,7 @@ age_real() {
   bs up --archives 2 >/dev/null
   add_aged
   bs backup full "$volume" >/dev/null
-  bs retain set "$volume" --keep-last $((points * 5 / 6)) >/dev/null
+  bs retention set "$volume" --keep-last $((points * 5 / 6)) >/dev/null
   started=$(bs status | jq -c '[.servers[].pid]')
   aged write "$work/group" "$size" 1 "$points" "$volume" >"$work/rounds" &
   writer=$!
@@ -149,7 +149,7 @@ age_real() {
     read -r round gid < <(head -n "$first" "$work/rounds" | tail -n $((step * 6)) | shuf -n 1)
     timed_shell "wait for the archive" "$launcher snapshot take $volume $at"
     timed_shell "replicate" "$launcher replicate $volume --to a1 $at"
-    timed_shell "retention" "$launcher retain $volume $at"
+    timed_shell "retention" "$launcher retention apply $volume $at"
     restored "$volume" "$gid" "$round" --archive a$((first / step % 2))
   done
   wait "$writer"

@@ -97,7 +97,7 @@ client() {
 
 # Sets `api` to a curl command with a token and the beginning of the API's URL; append a path.
 open_api() {
-  echo "Authorization: Bearer $(bs console token --may see,files 2>/dev/null | jq -r .token)" >"$work/group/bench-token"
+  echo "Authorization: Bearer $(bs group token add --may see,files 2>/dev/null | jq -r .token)" >"$work/group/bench-token"
   api="curl -sSf -H @$work/group/bench-token $(bs console 2>/dev/null | jq -r '.url | split("/#")[0]')/api/v1"
 }
 
@@ -167,7 +167,7 @@ files() {
     timed "the next file" file get vol0 /etc/hostname --to "$work/copy/etc"
     timed "a file of 256 MiB" file get vol0 /large --to "$work/copy"
     took "diff -r $source/root $work/copy; rm -r $work/copy"
-    for name in $(bs export vol0 --list | jq -r '.[].name'); do bs export vol0 --close "$name" --yes >/dev/null; done
+    for name in $(bs export list vol0 | jq -r '.[].name'); do bs export close vol0 "$name" --yes >/dev/null; done
     timed_shell "guestfish, one file" "guestfish --ro --format=raw -a $source/disk -m /dev/vg/root download /etc/fstab - | cmp $source/root/etc/fstab"
   done
 }
@@ -252,8 +252,8 @@ delays() {
 continuous() {
   local protected alone i writes="--rw=randwrite --bsrange=4k-32k --iodepth=16"
   bs up --storages 2 >/dev/null
-  protected=$(add_logged protected --on s0)
-  alone=$(add_logged alone --on s1)
+  protected=$(add_logged protected --server s0)
+  alone=$(add_logged alone --server s1)
   for i in "$protected" "$alone"; do client "$i" --rw=write --bs=1m --iodepth=4 >/dev/null; done
   bs backup full protected >/dev/null
   say "50 MiB/s of random writes for $seconds_each s"

@@ -44,7 +44,7 @@ run_package() {
 
   "$lib/backstay" manual --to "$stage/usr/share/man/man1" >/dev/null
   gzip -9n "$stage"/usr/share/man/man1/*
-  "$lib/backstay" completion >"$stage/usr/share/bash-completion/completions/backstay"
+  "$lib/backstay" tool completion >"$stage/usr/share/bash-completion/completions/backstay"
   cp "$root/LICENSE" "$stage/usr/share/doc/backstay/copyright"
   cp "$root"/deployment/debian/*.service "$stage/lib/systemd/system/"
   install -m 755 "$root"/deployment/debian/{postinst,prerm,postrm} "$stage/DEBIAN/"

@@ -112,7 +112,7 @@ export async function signOut() {
     session.ended = new Failure({
       message: 'this browser is signed out, but the pass could not be revoked',
       found: failure.message,
-      next: `backstay console revoke ${pass?.id ?? 'ID'}`,
+      next: `backstay group token revoke ${pass?.id ?? 'ID'}`,
     });
     changed();
   });

@@ -204,7 +204,7 @@ function unprotected(machines) {
           '.',
         ),
         el('p.note', `To back up ${machines[0].name}:`),
-        command(commandLine('vm', 'add', machines[0].name, '--on', machines[0].host)),
+        command(commandLine('vm', 'add', machines[0].name, '--host', machines[0].host)),
       ),
     )
   );

@@ -140,13 +140,13 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
           title: 'As a new machine',
           text: 'With all its disks',
           line: commandLine('vm', 'restore', row.name, '--as', `${row.name}-restored`, at),
-          note: 'Add --on HOST for another host, and --start to boot it at once.',
+          note: 'Add --host HOST for another host, and --start to boot it at once.',
         }
       : {
           id: 'export',
           title: 'Export over NBD',
           text: 'At once, without a copy',
-          line: commandLine('export', name, which),
+          line: commandLine('export', 'open', name, which),
           note: 'It prints the address to connect to.',
         },
     {

@@ -127,7 +127,7 @@ function summary(row, volume) {
   ]);
 }
 
-/** From the options of 'retain set' to "keeps points: all for 2d, 14 daily and 12 monthly". */
+/** From the options of 'retention set' to "keeps points: all for 2d, 14 daily and 12 monthly". */
 function retention(options) {
   if (!options) return 'keeps all points';
   const words = (kind, amount) =>

@@ -23,7 +23,7 @@ bad_input() {
   refused "already mounted" volume attach "$volume" --mount disk
   refused "nonsense|bad option" volume attach "$volume" --mount mnt --mount-options nonsense
   [[ $(backstay volume show "$volume" -o json | jq -c .volume.attachment.mountPoint) == null && -e $device ]]
-  refused "is attached" volume standby add "$volume" --on s1
+  refused "is attached" volume standby add "$volume" --server s1
 
   backstay volume attach "$volume" --mount mnt --mount-options noatime
   backstay volume attach "$volume" --mount mnt --mount-options noatime
@@ -37,7 +37,7 @@ bad_input() {
   chmod 600 passphrase
   mkdir mnt/bucket
   refused "on an attached volume" bucket add inner "$work/mnt/bucket" --passphrase-file passphrase
-  refused "mounted at $work/mnt" volume clear "$volume" --yes
+  refused "mounted at $work/mnt" volume delete "$volume" --yes
   refused "mounted at $work/mnt" down
 }
 
@@ -101,7 +101,7 @@ forced_detach() {
   backstay volume detach "$volume"
   [[ ! -e $device && -z $(ls mnt) ]]
   backstay volume attach "$volume"
-  backstay volume clear "$volume" --yes
+  backstay volume delete "$volume" --yes
   [[ ! -e $device && -z $(ls "$BACKSTAY_DIR/servers/s0/attachments") ]]
 }
 

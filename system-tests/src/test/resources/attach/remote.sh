@@ -16,7 +16,7 @@ all() {
   backstay volume add "$volume" --size 16M
   backstay backup full "$volume"
   backstay snapshot take "$volume" --label empty
-  backstay volume client "$volume" --name guest --to certificates
+  backstay volume certificate "$volume" --name guest --to certificates
   options=$(backstay volume show "$volume" | grep -o 'driver=nbd,.*')
   mkfifo requests
   stdbuf -oL qemu-io --object tls-creds-x509,id=tls,dir=certificates,endpoint=client \

@@ -11,7 +11,7 @@ restores_to() {
 
 convert() {
   head -c 16M /dev/urandom | tee first.img >data.img
-  backstay volume add old --kind plain --device "$work/data.img" --on s1 --archive a0
+  backstay volume add old --kind plain --device "$work/data.img" --server s1 --archive a0
   backstay backup full old
   refused "volume retire" volume add "$logged" --device "$work/data.img" --attach
   refused "add --yes" volume retire old
@@ -59,8 +59,8 @@ replace_servers() {
 
 clear_and_undelete() {
   for volume in old "$logged"; do
-    backstay volume clear "$volume" --yes
-    backstay undelete "$volume"
+    backstay volume delete "$volume" --yes
+    backstay volume undelete "$volume"
     refused "is retired" backup hash "$volume"
   done
   await is_healthy

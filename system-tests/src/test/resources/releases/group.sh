@@ -52,7 +52,7 @@ record() {
   nbdcopy disk.img "$uri"
   must_restore disk.img log0 --gid "$(gid snapshot take log0)"
 
-  backstay retain set log0 --keep-last 10 --keep-daily 7
+  backstay retention set log0 --keep-last 10 --keep-daily 7
   backstay schedule add nightly --run backup --volumes 'vol*' --at 02:30 --time-zone UTC
   echo 'a long passphrase' >passphrase
   backstay kit write kit --passphrase-file passphrase
@@ -76,7 +76,7 @@ prove() {
   backstay backup hash vol0
   backstay host upgrade --finish
   [[ $(backstay -o json doctor || true) == *'"retention-unscheduled"'* ]]
-  backstay retain set log0 --keep-last 10 --keep-daily 7 # as doctor advises
+  backstay retention set log0 --keep-last 10 --keep-daily 7 # as doctor advises
   local tries=0
   until backstay doctor; do ((++tries < 60)); done
 }

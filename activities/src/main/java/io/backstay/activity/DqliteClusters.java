@@ -32,7 +32,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Copies the directories of all nodes to this host, builds new ones as {@code backstay raft
+ * Copies the directories of all nodes to this host, builds new ones as {@code backstay dqlite
  * recover} does, and sends them back.
  *
  * @param beat called after each part is transferred; may throw to abort
@@ -122,7 +122,7 @@ record DqliteClusters(ServerCalls calls, Runnable beat) {
             new RefusedException(
                 Refusal.of(RefusalCode.CORRUPT, "none of the nodes has usable data")
                     .next(
-                        "copy the directories to one host, then run 'backstay raft inspect'"
+                        "copy the directories to one host, then run 'backstay dqlite inspect'"
                             + " to see the damage")));
   }
 

@@ -5,33 +5,25 @@ import io.backstay.cli.catalog.CatalogCommands;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.TypedCommand;
 import io.backstay.cli.console.ConsoleCommand;
-import io.backstay.cli.convert.ApplyWdiffCommand;
-import io.backstay.cli.convert.MergeWdiffCommand;
-import io.backstay.cli.convert.WlogToWdiffCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
 import io.backstay.cli.doctor.RecoverCommands;
 import io.backstay.cli.doctor.RepairCommands;
 import io.backstay.cli.dqlite.DqliteCommands;
 import io.backstay.cli.drill.DrillCommands;
-import io.backstay.cli.drill.SimulatedFailureCommands;
 import io.backstay.cli.file.FileCommands;
 import io.backstay.cli.group.DownCommand;
-import io.backstay.cli.group.LogCommand;
-import io.backstay.cli.group.OperatorCommands;
+import io.backstay.cli.group.GroupCommands;
 import io.backstay.cli.group.UpCommand;
 import io.backstay.cli.host.HostCommands;
 import io.backstay.cli.host.JoinCommand;
-import io.backstay.cli.inspect.InspectCommand;
 import io.backstay.cli.kit.KitCommands;
-import io.backstay.cli.manual.CompletionCommand;
 import io.backstay.cli.manual.Defaults;
 import io.backstay.cli.manual.ManualCommand;
 import io.backstay.cli.notify.NotifyCommands;
 import io.backstay.cli.point.ApplyCommand;
-import io.backstay.cli.point.BackupCommands;
+import io.backstay.cli.point.BackupCommand;
 import io.backstay.cli.point.ExportCommands;
-import io.backstay.cli.point.HealCommand;
 import io.backstay.cli.point.MergeCommand;
 import io.backstay.cli.point.PointCommands;
 import io.backstay.cli.point.ReplicaCommands;
@@ -53,11 +45,10 @@ import io.backstay.cli.status.StatusCommand;
 import io.backstay.cli.temporal.TemporalCommand;
 import io.backstay.cli.terminal.HelpPage;
 import io.backstay.cli.terminal.OutputFormat;
+import io.backstay.cli.tool.ToolCommands;
 import io.backstay.cli.training.Training;
 import io.backstay.cli.vm.VmCommands;
 import io.backstay.cli.volume.KickCommand;
-import io.backstay.cli.volume.TargetCommands;
-import io.backstay.cli.volume.UndeleteVolumeCommand;
 import io.backstay.cli.volume.VolumeCommands;
 import io.backstay.client.connection.Failure;
 import io.backstay.host.group.Version;
@@ -102,7 +93,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "  backstay demo                         see it work, in about a minute",
       "  backstay up                           start a group on this machine",
       "  backstay volume add vol0 --kind plain --device /srv/disk.img",
-      "  backstay backup full vol0",
+      "  backstay backup vol0",
       "  backstay restore vol0 --to /srv/restored.img",
       "",
       "For developers: ./backstay test | lint | format | simulate | bench | package",
@@ -118,24 +109,46 @@ public final class Backstay implements Callable<Integer> {
    * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
-      "up down host catalog join* operator status*+ console* check*+ doctor*+ log* recover* repair* volume* undelete*+ vm* backup*+ snapshot+"
-          + " point* restore+ file* export* verify+ heal disk* object* apply*+ replicate synchronize primary"
-          + " target retain merge*+ kick* notify kit bucket schedule policy run+ temporal inspect convert"
-          + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";
+      "up down host catalog join* group* status*+ console* check*+ doctor*+ recover* repair* volume*"
+          + " vm* backup*+ snapshot+ point* restore+ file* export* verify+ disk* object* apply*+"
+          + " replicate synchronize replica retention merge*+ kick* notify kit bucket schedule"
+          + " policy run+ temporal tool dqlite server* manual drill demo";
 
   private static final List<String> WORDS = List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
 
-  /** Maps command names that users know from other programs to our own. */
+  /** Maps words that users may try to the commands that they probably mean. */
   static final Map<String, String> OTHER_WORDS =
-      Map.of(
-          "backstay start", "backstay up",
-          "backstay stop", "backstay down",
-          "backstay list", "backstay volume list",
-          "backstay version", "backstay --version",
-          "backstay volume remove", "backstay volume clear",
-          "backstay volume delete", "backstay volume clear",
-          "backstay volume create", "backstay volume add",
-          "backstay volume undelete", "backstay undelete");
+      Map.ofEntries(
+          Map.entry("backstay start", "backstay up"),
+          Map.entry("backstay stop", "backstay down"),
+          Map.entry("backstay list", "backstay volume list"),
+          Map.entry("backstay version", "backstay --version"),
+          Map.entry("backstay heal", "backstay repair start"),
+          Map.entry("backstay undelete", "backstay volume undelete"),
+          Map.entry("backstay retain", "backstay retention"),
+          Map.entry("backstay primary", "backstay replica promote"),
+          Map.entry("backstay target", "backstay volume standby promote"),
+          Map.entry("backstay log", "backstay group log"),
+          Map.entry("backstay operator", "backstay group operator"),
+          Map.entry("backstay test", "backstay drill"),
+          Map.entry("backstay raft", "backstay dqlite"),
+          Map.entry("backstay inspect", "backstay tool inspect"),
+          Map.entry("backstay convert", "backstay tool wlog-to-wdiff"),
+          Map.entry("backstay merge-wdiff", "backstay tool merge-wdiff"),
+          Map.entry("backstay apply-wdiff", "backstay tool apply-wdiff"),
+          Map.entry("backstay completion", "backstay tool completion"),
+          Map.entry("backstay console token", "backstay group token add"),
+          Map.entry("backstay console list", "backstay group token list"),
+          Map.entry("backstay console revoke", "backstay group token revoke"),
+          Map.entry("backstay recover list", "backstay run list --waiting"),
+          Map.entry("backstay recover approve", "backstay run approve"),
+          Map.entry("backstay recover refuse", "backstay run reject"),
+          Map.entry("backstay vm exclude", "backstay vm remove"),
+          Map.entry("backstay volume create", "backstay volume add"),
+          Map.entry("backstay volume remove", "backstay volume delete"),
+          Map.entry("backstay volume clear", "backstay volume delete"),
+          Map.entry("backstay volume hook", "backstay volume set"),
+          Map.entry("backstay volume client", "backstay volume certificate"));
 
   private static final int COMMANDS_LISTED_MAX = 12;
 
@@ -238,41 +251,37 @@ public final class Backstay implements Callable<Integer> {
     }
   }
 
-  /** Uses a switch: a map of 36 constructor references would delay each command by 50 ms. */
+  /** Uses a switch: a map of constructor references would delay each command by 50 ms. */
   private static Object command(String word, Shell shell) {
     return switch (word) {
       case "up" -> new UpCommand().in(shell);
       case "down" -> new DownCommand().in(shell);
       case "catalog" -> CatalogCommands.of(shell);
       case "host" -> HostCommands.of(shell);
-      case "operator" -> OperatorCommands.of(shell);
       case "join" -> new JoinCommand().in(shell);
       case "status" -> new StatusCommand().in(shell);
       case "check" -> new CheckCommand().in(shell);
       case "doctor" -> new DoctorCommand().in(shell);
-      case "console" -> ConsoleCommand.of(shell);
-      case "log" -> new LogCommand().in(shell);
+      case "console" -> new ConsoleCommand().in(shell);
+      case "group" -> GroupCommands.of(shell);
       case "recover" -> RecoverCommands.of(shell);
       case "repair" -> RepairCommands.of(shell);
       case "volume" -> VolumeCommands.of(shell);
-      case "undelete" -> new UndeleteVolumeCommand().in(shell);
       case "vm" -> VmCommands.of(shell);
-      case "backup" -> BackupCommands.of(shell);
+      case "backup" -> BackupCommand.of(shell);
       case "snapshot" -> SnapshotCommands.of(shell);
       case "point" -> PointCommands.of(shell);
       case "restore" -> new RestoreCommand().in(shell);
       case "file" -> FileCommands.of(shell);
-      case "export" -> new ExportCommands().in(shell);
+      case "export" -> ExportCommands.of(shell);
       case "verify" -> new VerifyCommand().in(shell);
-      case "heal" -> new HealCommand().in(shell);
       case "disk" -> DiskCommands.of(shell);
       case "object" -> ObjectCommands.of(shell);
       case "apply" -> new ApplyCommand().in(shell);
       case "replicate" -> new ReplicateCommand().in(shell);
       case "synchronize" -> new SynchronizeCommand().in(shell);
-      case "primary" -> ReplicaCommands.of(shell);
-      case "target" -> TargetCommands.of(shell);
-      case "retain" -> RetentionCommands.of(shell);
+      case "replica" -> ReplicaCommands.of(shell);
+      case "retention" -> RetentionCommands.of(shell);
       case "merge" -> new MergeCommand().in(shell);
       case "kick" -> new KickCommand().in(shell);
       case "notify" -> NotifyCommands.of(shell);
@@ -282,16 +291,11 @@ public final class Backstay implements Callable<Integer> {
       case "policy" -> PolicyCommands.of(shell);
       case "run" -> RunCommands.of(shell);
       case "temporal" -> TemporalCommand.of(shell);
-      case "inspect" -> InspectCommand.of(shell);
-      case "convert" -> WlogToWdiffCommand.of(shell);
-      case "merge-wdiff" -> new MergeWdiffCommand().in(shell);
-      case "apply-wdiff" -> new ApplyWdiffCommand().in(shell);
-      case "raft" -> DqliteCommands.of(shell);
+      case "tool" -> ToolCommands.of(shell, () -> commands(shell));
+      case "dqlite" -> DqliteCommands.of(shell);
       case "server" -> ServerCommands.of(shell);
-      case "completion" -> new CompletionCommand(shell, () -> commands(shell));
       case "manual" -> new ManualCommand(shell, () -> commands(shell));
-      case "drill" -> new DrillCommands(shell, Backstay::execute);
-      case "test" -> SimulatedFailureCommands.of(shell);
+      case "drill" -> DrillCommands.of(shell, Backstay::execute);
       case "demo" -> new DemoCommand(shell, Backstay::execute);
       default -> throw new IllegalArgumentException(word);
     };

@@ -75,14 +75,27 @@ class CommandLineTest {
         "point list vol0 --last 0",
         "apply vol0",
         "apply vol0 --gid 1 --at now",
-        "merge vol0 --from 3",
-        "merge vol0 --from 3 --to 3",
+        "merge vol0 --between 3",
+        "merge vol0 --between 3 3",
         "export",
-        "export --close e",
-        "export vol0 --list --gid 3",
-        "export vol0 --list --close e",
-        "export vol0 --close e --writable",
-        "export vol0 --max-gap 5m",
+        "export close e",
+        "export list vol0 --gid 3",
+        "export vol0",
+        "export close vol0 e --writable",
+        "export open vol0 --max-gap 5m",
+        "backup vol0 --rate-limit fast",
+        "backup --detach full vol0",
+        "backup vol0 full vol1",
+        "merge vol0 --between 1 2 --between 3 4",
+        "replicate vol0 --to a1 --start-at 3",
+        "repair start --archive a0",
+        "repair start vol0 --from a1 --pool a0",
+        "volume set vol0 --before-cut true --compression none",
+        "volume set vol0 --before-cut true --remove-hooks",
+        "volume undelete",
+        "point undelete vol0",
+        "drill restore",
+        "drill run nothing",
         "kick",
         "run show full-backup/vol0 --run newest",
         "schedule add s --run retain --volumes * --every 1h --window 22:00",
@@ -104,8 +117,9 @@ class CommandLineTest {
 
   @Test
   void theAttemptedCommandCanBePastedIntoAShell() {
-    assertThat(execute("export", "vol0", "--at", "2026-11-21 08:00", "--bogus")).isEqualTo(2);
-    assertThat(err()).contains("backstay export vol0 --at '2026-11-21 08:00' --bogus");
+    assertThat(execute("export", "open", "vol0", "--at", "2026-11-21 08:00", "--bogus"))
+        .isEqualTo(2);
+    assertThat(err()).contains("backstay export open vol0 --at '2026-11-21 08:00' --bogus");
   }
 
   @ParameterizedTest
@@ -126,7 +140,18 @@ class CommandLineTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"status", "down", "volume list", "run list", "point list vol0", "export --list"})
+      strings = {
+        "status",
+        "down",
+        "volume list",
+        "run list",
+        "point list vol0",
+        "export list",
+        "backup vol0",
+        "backup full vol0",
+        "backup --dir /nonexistent hash vol0",
+        "volume set vol0 --remove-hooks"
+      })
   void commandsExitWith6IfTheDirectoryHasNoGroup(String line) throws IOException {
     assertThat(execute((line + " -o json").split(" "))).isEqualTo(6);
     assertThat(error().path("code").asText()).isEqualTo("not-found");
@@ -140,8 +165,11 @@ class CommandLineTest {
     "volume ad vol0,did you mean 'backstay volume add'",
     "restore vol0 --to /x --overwrit,did you mean '--overwrite'",
     "frobnicate,backstay --help",
-    "volume remove vol0,did you mean 'backstay volume clear'",
-    "backup vol0,'available subcommands: full, hash'",
+    "volume remove vol0,did you mean 'backstay volume delete'",
+    "export vol0,'available subcommands: open, list, close'",
+    "heal vol0,did you mean 'backstay repair start'",
+    "console token,did you mean 'backstay group token add'",
+    "volume clear vol0 --yes,did you mean 'backstay volume delete'",
     "schedule add s --run verify_,'one of snapshot, backup, backup-hash, replicate'",
     "volume set vol0,at least one of --proxy"
   })
@@ -178,16 +206,17 @@ class CommandLineTest {
     String help = out.toString(StandardCharsets.UTF_8);
     assertThat(help)
         .contains("--max-gap 1h --to n0:/dev/vg/lv0 --overwrite\n")
-        .containsPattern("\n  heal +Find damaged [^\n]+\n {15}\\w");
+        .containsPattern("\n  repair +Restore redundancy: [^\n]+\n {15}\\w");
   }
 
   @Test
   void helpListsEveryCommandUnderExactlyOneHeading() {
     assertThat(HelpPage.SECTIONS.stream().flatMap(section -> section.commands().stream()))
-        .containsExactlyInAnyOrderElementsOf(Backstay.commands(shell()).getSubcommands().keySet());
+        .containsExactlyInAnyOrderElementsOf(
+            Backstay.commands(shell()).getHelp().subcommands().keySet());
     assertThat(execute("--help")).isZero();
     assertThat(out.toString(StandardCharsets.UTF_8))
-        .containsSubsequence("\nEveryday:\n  status ", "\nRestore:\n  restore ", "\nExpert tools:");
+        .containsSubsequence("\nEveryday:\n  status ", "\nData:\n  volume ", "\nTools:");
   }
 
   @ParameterizedTest

@@ -84,7 +84,7 @@ class CommandsIT {
   @Test
   @Order(2)
   void aServerKeepsItsLabels() {
-    group.backstay("server", "set", "a0", "--label", "rack=r1").fitting("server-set");
+    group.backstay("server", "set", "a0", "--location", "rack=r1").fitting("server-set");
     group.up();
     JsonNode servers = group.backstay("server", "list").fitting("server-list");
     assertThat(servers)
@@ -101,9 +101,9 @@ class CommandsIT {
     assertThat(refused.exit()).isEqualTo(4);
     assertThat(refused.error().path("code").asText()).isEqualTo("too-few-archives");
 
-    JsonNode log = group.backstay("log", "--last", "3").fitting("log"); // rule N7
+    JsonNode log = group.backstay("group", "log", "--last", "3").fitting("group-log"); // rule N7
     assertThat(log.findValuesAsText("exit")).containsExactly("0", "0", "4");
-    assertThat(log.path(0).path("command").asText()).contains("server set a0 --label rack=r1");
+    assertThat(log.path(0).path("command").asText()).contains("server set a0 --location rack=r1");
     assertThat(log.path(0).path("user").asText()).isNotEmpty();
   }
 
@@ -111,12 +111,15 @@ class CommandsIT {
   @Order(2)
   void anotherOperatorRunsCommandsFromADirectoryWithoutServers() {
     Path alice = directory.resolve("alice");
-    group.backstay("operator", "add", "alice", "--to", alice.toString()).fitting("operator-add");
+    group
+        .backstay("group", "operator", "add", "alice", "--to", alice.toString())
+        .fitting("group-operator-add");
     LiveGroup hers = new LiveGroup(alice);
     assertThat(hers.backstay("volume", "list").fitting("volume-list")).hasSize(1);
     assertThat(hers.backstay("up").exit()).as("nothing to start").isEqualTo(4);
-    assertThat(group.backstay("operator", "list").fitting("operator-list")).hasSize(2);
-    group.backstay("operator", "remove", "alice").fitting("operator-remove");
+    assertThat(group.backstay("group", "operator", "list").fitting("group-operator-list"))
+        .hasSize(2);
+    group.backstay("group", "operator", "remove", "alice").fitting("group-operator-remove");
     assertThat(hers.backstay("server", "restart", "a0", "--yes").exit()).isNotZero();
   }
 
@@ -300,7 +303,9 @@ class CommandsIT {
     group
         .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
         .fitting("point-delete");
-    group.backstay("undelete", "vol0", "--gid", Long.toString(older)).fitting("undelete-point");
+    group
+        .backstay("point", "undelete", "vol0", "--gid", Long.toString(older))
+        .fitting("point-undelete");
     assertThat(points("vol0")).as("rule U13").isEqualTo(2);
     group
         .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
@@ -348,19 +353,24 @@ class CommandsIT {
 
     group.backstay("schedule", "trigger", "disks").fitting("schedule-change");
     Await.until("its first backup is a full one", () -> points("disk1") == 1);
-    JsonNode planned = group.backstay("retain", "disk1", "--dry-run").fitting("removal");
+    JsonNode planned =
+        group.backstay("retention", "apply", "disk1", "--dry-run").fitting("removal");
     assertThat(planned.path("kept").asLong()).isEqualTo(1);
-    group.backstay("retain", "disk1").fitting("retain");
+    group.backstay("retention", "apply", "disk1").fitting("retention-apply");
 
     group.backstay("policy", "remove", "disks").fitting("schedule-change");
     assertThat(group.backstay("policy", "list").fitting("policy-list")).isEmpty();
     assertThat(group.backstay("policy", "remove", "disks").exit()).isEqualTo(6);
-    assertThat(group.backstay("retain", "disk1").exit()).as("no policy any more").isEqualTo(4);
+    assertThat(group.backstay("retention", "apply", "disk1").exit())
+        .as("no policy any more")
+        .isEqualTo(4);
 
     // Rule G4: a volume's own policy needs no second command, and gets only one schedule.
     for (String days : List.of("14", "7")) {
       JsonNode set =
-          group.backstay("retain", "set", "disk1", "--keep-daily", days).fitting("retain-set");
+          group
+              .backstay("retention", "set", "disk1", "--keep-daily", days)
+              .fitting("retention-set");
       assertThat(set.at("/retention/schedule").asText()).isEqualTo("retain-a0");
       assertThat(set.at("/retention/formerUntil").isTextual()).isTrue();
       assertThat(set.at("/preview/kept").asLong()).isEqualTo(1);
@@ -372,8 +382,8 @@ class CommandsIT {
         .isTrue();
     group.backstay("schedule", "remove", "retain-a0").fitting("schedule-change");
     assertThat(group.backstay("schedule", "list").fitting("schedule-list")).isEmpty();
-    group.backstay("retain", "set", "disk1", "--keep-all").fitting("retain-set");
-    group.backstay("volume", "clear", "disk1", "--yes").fitting("volume-clear");
+    group.backstay("retention", "set", "disk1", "--keep-all").fitting("retention-set");
+    group.backstay("volume", "delete", "disk1", "--yes").fitting("volume-delete");
   }
 
   /** Rule G9. */
@@ -392,7 +402,7 @@ class CommandsIT {
     assertThat(result.at("/existing/0").asText()).isEqualTo("vol0");
     assertThat(result.at("/added/0/volume").asText()).isEqualTo("many1");
     assertThat(result.at("/failed/0/error/code").asText()).isEqualTo("not-found");
-    group.backstay("volume", "clear", "many1", "--yes").fitting("volume-clear");
+    group.backstay("volume", "delete", "many1", "--yes").fitting("volume-delete");
   }
 
   /** Rule V7: a later volume with the same name does not inherit the hooks. */
@@ -402,13 +412,21 @@ class CommandsIT {
     Path disk = Files.write(directory.resolve("db.img"), new byte[1 << 20]);
     String[] add = ("volume add db --kind plain --device " + disk).split(" ");
     group.backstay(add).fitting("volume-add");
-    JsonNode set = group.backstay("volume", "hook", "db", "--before-cut", "true").json();
+    JsonNode set = group.backstay("volume", "set", "db", "--before-cut", "true").json();
     assertThat(set.path("beforeCut").asText()).isEqualTo("true");
-    group.backstay("volume", "clear", "db", "--yes").fitting("volume-clear");
+    JsonNode both = group.succeed("volume", "set", "db", "--after-cut", "sync");
+    assertThat(both.path("beforeCut").asText()).as("unchanged").isEqualTo("true");
+    assertThat(both.path("afterCut").asText()).isEqualTo("sync");
+    assertThat(group.succeed("volume", "show", "db", "--hooks")).isEqualTo(both);
+    assertThat(group.succeed("volume", "set", "db", "--remove-hooks").fieldNames())
+        .toIterable()
+        .containsOnly("volume", "device");
+    group.succeed("volume", "set", "db", "--before-cut", "true");
+    group.backstay("volume", "delete", "db", "--yes").fitting("volume-delete");
     group.backstay(add).fitting("volume-add");
-    JsonNode later = group.backstay("volume", "hook", "db").fitting("volume-hook");
+    JsonNode later = group.backstay("volume", "show", "db", "--hooks").fitting("volume-hooks");
     assertThat(later.has("beforeCut")).isFalse();
-    group.backstay("volume", "clear", "db", "--yes").fitting("volume-clear");
+    group.backstay("volume", "delete", "db", "--yes").fitting("volume-delete");
   }
 
   /** Rule U2: a compromised worker cannot make servers use other files. */
@@ -422,7 +440,7 @@ class CommandsIT {
     Await.until("it waits", () -> show("add-volume/strange").contains("run approve add"));
     group.backstay("run", "approve", "add-volume/strange").fitting("run-approve");
     group.backstay("run", "wait", "add-volume/strange").fitting("volume-add");
-    group.backstay("volume", "clear", "strange", "--yes").fitting("volume-clear");
+    group.backstay("volume", "delete", "strange", "--yes").fitting("volume-delete");
 
     Path elsewhere = directory.resolve("elsewhere.img");
     RunInput<?> restore =
@@ -478,7 +496,7 @@ class CommandsIT {
   @Test
   @Order(11)
   void clearingAVolumeNeedsApproval() throws Exception {
-    assertThat(group.backstay("volume", "clear", "vol0").exit()).as("rule K5").isEqualTo(12);
+    assertThat(group.backstay("volume", "delete", "vol0").exit()).as("rule K5").isEqualTo(12);
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
         .as("nothing waits")
         .isEqualTo(6);
@@ -489,7 +507,7 @@ class CommandsIT {
     assertThat(points("vol0")).isPositive();
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit()).isEqualTo(12);
     group.backstay("run", "approve", "clear-volume/vol0", "--yes").fitting("run-approve");
-    group.backstay("run", "wait", "clear-volume/vol0").fitting("volume-clear");
+    group.backstay("run", "wait", "clear-volume/vol0").fitting("volume-delete");
     assertThat(group.backstay("volume", "list").fitting("volume-list")).isEmpty();
     assertThat(source).exists();
   }
@@ -498,22 +516,44 @@ class CommandsIT {
   @Test
   @Order(12)
   void aVolumeClearedByMistakeCanBeRecovered() throws Exception {
-    JsonNode kept = group.backstay("undelete").fitting("undelete-list").path(0);
+    JsonNode kept =
+        group.backstay("volume", "list", "--deleted").fitting("volume-list-deleted").path(0);
     assertThat(kept.path("volume").asText()).isEqualTo("vol0");
     assertThat(group.status().path("deleted").path(0)).isEqualTo(kept);
     String copy = kept.path("copy").asText();
     Path elsewhere = directory.resolve("elsewhere.img");
     group.backstay("restore", copy, "--to", elsewhere.toString()).fitting("restore");
     assertThat(Files.mismatch(source, elsewhere)).isEqualTo(-1);
-    assertThat(group.backstay("volume", "clear", copy, "--yes").exit())
+    assertThat(group.backstay("volume", "delete", copy, "--yes").exit())
         .as("not for good on the same day")
         .isEqualTo(7);
 
-    JsonNode back = group.backstay("undelete", "vol0").fitting("undelete");
+    JsonNode back = group.backstay("volume", "undelete", "vol0").fitting("volume-undelete");
     assertThat(back.has("trouble")).as("%s", back).isFalse();
     assertThat(points("vol0")).isPositive();
     group.backstay("backup", "hash", "vol0").fitting("backup-hash");
-    assertThat(group.backstay("undelete", "vol0").exit()).as("nothing is left").isEqualTo(6);
+    assertThat(group.backstay("volume", "undelete", "vol0").exit())
+        .as("nothing is left")
+        .isEqualTo(6);
+  }
+
+  @Test
+  @Order(13)
+  void aBackupIsFullOnlyIfTheVolumeHasNoPoint() throws IOException {
+    for (String volume : List.of("auto0", "auto1")) {
+      Path disk = Files.write(directory.resolve(volume + ".img"), new byte[1 << 20]);
+      group.succeed("volume", "add", volume, "--kind", "plain", "--device", disk.toString());
+    }
+
+    assertThat(group.succeed("backup", "auto0").path("workflowId").asText())
+        .isEqualTo("full-backup/auto0");
+    assertThat(group.succeed("backup", "auto0").path("workflowId").asText())
+        .isEqualTo("hash-backup/auto0");
+    assertThat(group.backstay("backup", "auto*").fitting("backup-several").path("done")).hasSize(2);
+
+    for (String volume : List.of("auto0", "auto1"))
+      assertThat(group.succeed("run", "list", "--volume", volume).findValuesAsText("type"))
+          .containsOnlyOnce("FullBackup");
   }
 
   /** Compiles and runs the program in the manual's section on the Java API. */

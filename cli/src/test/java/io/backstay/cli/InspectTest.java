@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 class InspectTest extends OfflineCommands {
   @Test
   void anIntactWlogIsShownInWalbTerms() throws IOException {
-    JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", walb("hand.wlog").toString());
+    JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", walb("hand.wlog").toString());
     JsonNode wlog = shown.path("wlogs").path(0);
     assertThat(wlog.path("uuid").asText()).isEqualTo("000102030405060708090a0b0c0d0e0f");
     assertThat(wlog.path("log_checksum_salt").asText()).isEqualTo("12345678");
@@ -35,7 +35,7 @@ class InspectTest extends OfflineCommands {
   @Test
   void recordsAreShownOnRequest() throws IOException {
     String file = walb("s512.wlog").toString();
-    JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", "--records", file);
+    JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", "--records", file);
     assertThat(shown.path("packs")).hasSize(7);
     assertThat(shown.path("packs").path(0).path("logpack_lsid").asLong()).isEqualTo(1000);
     JsonNode totals = shown.path("totals");
@@ -44,16 +44,17 @@ class InspectTest extends OfflineCommands {
     assertThat(totals.path("padding").asLong()).isEqualTo(4);
 
     out.reset();
-    assertThat(execute("inspect", "wlog", "--records", file, "-o", "jsonl")).isZero();
+    assertThat(execute("tool", "inspect", "--records", file, "-o", "jsonl")).isZero();
     List<String> lines = out().lines().toList();
     assertThat(lines).hasSize(8);
-    assertThat(Schema.of("inspect-wlog").misfits(Cbor.json().readTree(lines.getLast()))).isEmpty();
+    assertThat(Schema.of("tool-inspect-wlog").misfits(Cbor.json().readTree(lines.getLast())))
+        .isEmpty();
   }
 
   @Test
   void severalWlogsCanBeReadFromStdin() throws IOException {
     stdin = Files.readAllBytes(walb("r4096.wlog"));
-    JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", "-");
+    JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", "-");
     assertThat(shown.path("findings")).isEmpty();
   }
 
@@ -62,14 +63,14 @@ class InspectTest extends OfflineCommands {
     byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
     bytes[4096 + 512]++;
     Path damaged = Files.write(directory.resolve("damaged.wlog"), bytes);
-    JsonNode shown = json(10, "inspect-wlog", "inspect", "wlog", damaged.toString());
+    JsonNode shown = json(10, "tool-inspect-wlog", "tool", "inspect", damaged.toString());
     assertThat(shown.path("findingsCount").asLong()).isOne();
     JsonNode finding = shown.path("findings").path(0);
     assertThat(finding.path("offsetBytes").asLong()).isEqualTo(4096 + 512);
     assertThat(finding.path("lsid").asLong()).isEqualTo(1001);
 
     out.reset();
-    assertThat(execute("inspect", "wlog", damaged.toString())).isEqualTo(10);
+    assertThat(execute("tool", "inspect", damaged.toString())).isEqualTo(10);
     assertThat(out()).contains("1 findings:", "byte 4608, lsid 1001: ");
   }
 
@@ -77,27 +78,30 @@ class InspectTest extends OfflineCommands {
   void aTruncatedWlogIsAFinding() throws IOException {
     byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
     Path cut = Files.write(directory.resolve("cut.wlog"), Arrays.copyOf(bytes, 7000));
-    JsonNode shown = json(10, "inspect-wlog", "inspect", "wlog", cut.toString());
+    JsonNode shown = json(10, "tool-inspect-wlog", "tool", "inspect", cut.toString());
     assertThat(shown.path("wlogs").path(0).path("endedBy").isNull()).isTrue();
   }
 
   @Test
   void anInvalidFileExitsWith1AndAMissingFileWith6() throws IOException {
     String image = walb("ldev512.img").toString();
-    assertThat(execute("inspect", "wlog", image)).isEqualTo(1);
+    assertThat(execute("tool", "inspect", "--format", "wlog", image)).isEqualTo(1);
     assertThat(err()).contains("the file is not in the expected format", "not a wlog: ");
-    assertThat(execute("inspect", "log-device", walb("s512.wlog").toString())).isEqualTo(1);
+    assertThat(execute("tool", "inspect", "--format", "log-device", walb("s512.wlog").toString()))
+        .isEqualTo(1);
     assertThat(err()).contains("not a log device: ");
     Path small = Files.write(directory.resolve("small"), new byte[100]);
-    assertThat(execute("inspect", "log-device", small.toString())).isEqualTo(1);
-    assertThat(execute("inspect", "wlog", directory.resolve("none").toString())).isEqualTo(6);
+    assertThat(execute("tool", "inspect", "--format", "log-device", small.toString())).isEqualTo(1);
+    assertThat(execute("tool", "inspect", small.toString())).isEqualTo(1);
+    assertThat(err()).contains("no valid header of a wlog, wdiff or log device");
+    assertThat(execute("tool", "inspect", directory.resolve("none").toString())).isEqualTo(6);
     assertThat(out.size()).isZero();
   }
 
   @Test
   void aWalbLogDeviceIsShown() throws IOException {
     String image = walb("ldev512.img").toString();
-    JsonNode shown = json(0, "inspect-log-device", "inspect", "log-device", image, "--records");
+    JsonNode shown = json(0, "tool-inspect-log-device", "tool", "inspect", image, "--records");
     assertThat(shown.path("super").path("name").asText()).isEqualTo("smpl");
     assertThat(shown.path("super").path("place").asText()).isEqualTo("first");
     assertThat(shown.path("super").path("ring_buffer_size").asLong()).isEqualTo(110);
@@ -113,14 +117,14 @@ class InspectTest extends OfflineCommands {
     byte[] image = Files.readAllBytes(walb("ldev512.img"));
     image[16 * 512 + 512 + 7]++; // The first data of the pack at lsid 2096.
     Path torn = Files.write(directory.resolve("torn"), image);
-    JsonNode shown = json(10, "inspect-log-device", "inspect", "log-device", torn.toString());
+    JsonNode shown = json(10, "tool-inspect-log-device", "tool", "inspect", torn.toString());
     assertThat(shown.path("findings").path(0).path("found").asText()).startsWith("a torn pack: ");
 
     out.reset();
     image = deviceOfOurs();
     image[4096 + 200]++;
     Path second = Files.write(directory.resolve("second"), image);
-    shown = json(10, "inspect-log-device", "inspect", "log-device", second.toString());
+    shown = json(10, "tool-inspect-log-device", "tool", "inspect", second.toString());
     assertThat(shown.path("super").path("place").asText()).isEqualTo("second");
     assertThat(shown.path("findings").path(0).path("found").asText())
         .startsWith("first super sector: super sector checksum mismatch");
@@ -131,7 +135,7 @@ class InspectTest extends OfflineCommands {
   void aDeviceThatIsSmallerThanItsRingIsAFinding() throws IOException {
     byte[] image = Files.readAllBytes(walb("ldev512.img"));
     Path small = Files.write(directory.resolve("small"), Arrays.copyOf(image, 50 * 512));
-    JsonNode shown = json(10, "inspect-log-device", "inspect", "log-device", small.toString());
+    JsonNode shown = json(10, "tool-inspect-log-device", "tool", "inspect", small.toString());
     assertThat(shown.path("findings").path(0).path("offsetBytes").asLong()).isEqualTo(50 * 512);
     assertThat(shown.path("end_lsid").asLong()).isEqualTo(2070);
   }
@@ -141,7 +145,7 @@ class InspectTest extends OfflineCommands {
     byte[] image = deviceOfOurs();
     image[3 * 4096 + 30]++;
     Path broken = Files.write(directory.resolve("broken"), image);
-    JsonNode shown = json(10, "inspect-log-device", "inspect", "log-device", broken.toString());
+    JsonNode shown = json(10, "tool-inspect-log-device", "tool", "inspect", broken.toString());
     JsonNode finding = shown.path("findings").path(0);
     assertThat(finding.path("lsid").asLong()).isZero();
     assertThat(finding.path("offsetBytes").asLong()).isEqualTo(3 * 4096);

@@ -26,7 +26,7 @@ class LostOutputIT {
 
   @Test
   void aFullDiskIsAnError() throws Exception {
-    for (String command : List.of("completion", "volume --help", "--version")) {
+    for (String command : List.of("tool completion", "volume --help", "--version")) {
       Ran ran = backstay(command + " >/dev/full");
       assertThat(ran.exit()).as(command).isEqualTo(1);
       assertThat(ran.err()).contains("the output could not be written", "backstay " + command);
@@ -35,7 +35,7 @@ class LostOutputIT {
 
   @Test
   void aClosedPipeCausesNoErrorMessage() throws Exception {
-    Ran ran = backstay("completion | head -c 1");
+    Ran ran = backstay("tool completion | head -c 1");
     assertThat(ran.exit()).isEqualTo(141);
     assertThat(ran.err()).isEmpty();
   }

@@ -32,7 +32,7 @@ class ManualIT {
   @Test
   void bashCompletesCommandsAndOptions() throws Exception {
     Path script = directory.resolve("completion");
-    Files.writeString(script, CommandLines.run(directory, "completion").out());
+    Files.writeString(script, CommandLines.run(directory, "tool", "completion").out());
     assertThat(completed(script, "backstay", "vol")).containsExactly("volume");
     assertThat(completed(script, "backstay", "backup", "full", "--ra"))
         .containsExactly("--rate-limit");

@@ -107,8 +107,10 @@ class ServingCommandsIT {
   void aClientGetsACertificateForItsVolumesOnly() throws Exception {
     add("vol4", "--size", "16M");
     String to = directory.resolve("db 1").toString();
-    String[] command = {"volume", "client", "vol4", "--name", "db1", "--to", to, "--days", "30"};
-    JsonNode made = group.backstay(command).fitting("volume-client");
+    String[] command = {
+      "volume", "certificate", "vol4", "--name", "db1", "--to", to, "--days", "30"
+    };
+    JsonNode made = group.backstay(command).fitting("volume-certificate");
     assertThat(made.path("volumes").path(0).path("volume").asText()).isEqualTo("vol4");
     assertThat(made.path("volumes").path(0).path("nbdUri").isNull()).isTrue();
     assertThat(Instant.parse(made.path("validUntil").asText()))
@@ -116,7 +118,7 @@ class ServingCommandsIT {
     byte[] first = Files.readAllBytes(Path.of(made.path("certificateFile").asText()));
 
     serveOverTls();
-    JsonNode renewed = group.backstay(command).fitting("volume-client");
+    JsonNode renewed = group.backstay(command).fitting("volume-certificate");
     assertThat(Files.readAllBytes(Path.of(made.path("certificateFile").asText())))
         .isNotEqualTo(first);
     String uri = renewed.path("volumes").path(0).path("nbdUri").asText();
@@ -212,7 +214,7 @@ class ServingCommandsIT {
     MonitoringFiles.assertExposedBy(metrics());
 
     String token =
-        group.backstay("console", "token").fitting("console-token").path("token").asText();
+        group.backstay("group", "token", "add").fitting("group-token-add").path("token").asText();
     String origin = GroupFile.read(group.layout()).consoles().get("g0").origin();
     Function<String, String> api =
         path ->
@@ -327,7 +329,7 @@ class ServingCommandsIT {
             .contains("used is in use by java (pid " + ProcessHandle.current().pid());
       }
       JsonNode clear =
-          group.backstay("volume", "clear", "used", "--dry-run").fitting("volume-clear-dry-run");
+          group.backstay("volume", "delete", "used", "--dry-run").fitting("volume-delete-dry-run");
       assertThat(clear.at("/obstacles/0/code").asText()).isEqualTo("in-use");
       client.store(0, new byte[512]);
       group.backstay("volume", "stop", "used", "--yes").fitting("volume-serving");
@@ -359,6 +361,40 @@ class ServingCommandsIT {
     assertThat(volume("vol5").path("nbdUri").asText()).startsWith("nbd+unix:");
   }
 
+  @Test
+  @Tag("system")
+  void aWaitingRecoveryCanBeRejectedOrApproved() throws Exception {
+    add("asking", "--size", "8M");
+    group.succeed("backup", "asking");
+    Files.delete(group.directory().resolve("servers/s0/storage/volumes/asking/data"));
+    group.succeed("server", "restart", "s0", "--yes");
+
+    String id = startWaitingRecovery("asking");
+    group.backstay("run", "reject", id).fitting("run-answer");
+    assertThat(group.backstay("run", "wait", id).exit()).isNotZero();
+    assertThat(group.backstay("run", "reject", id).exit()).as("nothing waits").isEqualTo(6);
+
+    id = startWaitingRecovery("asking");
+    assertThat(group.backstay("run", "approve", id).exit()).as("not confirmed").isEqualTo(12);
+    group.backstay("run", "approve", id, "--yes").fitting("run-answer");
+    group.succeed("run", "wait", id);
+    assertThat(volume("asking").path("nbdUri").asText()).startsWith("nbd+unix:");
+  }
+
+  private String startWaitingRecovery(String volume) {
+    Await.until(
+        "no earlier recovery is open",
+        () ->
+            !group
+                .succeed("run", "list", "--open")
+                .findValuesAsText("type")
+                .contains("RecoverGroup"));
+    group.backstay("recover", "run", volume, "--detach");
+    String[] list = {"run", "list", "--waiting", "--volume", volume};
+    Await.until("the recovery asks", () -> !group.succeed(list).isEmpty());
+    return group.backstay(list).fitting("run-list-waiting").at("/0/id").asText();
+  }
+
   /** Rule U13: the points, the data and the log backup are all recovered. */
   @Test
   @Tag("system")
@@ -370,8 +406,8 @@ class ServingCommandsIT {
     try (RawClient client = connect("vol13")) {
       client.store(MIB, written);
     }
-    group.backstay("volume", "clear", "vol13", "--delete-data", "--yes").fitting("volume-clear");
-    JsonNode back = group.backstay("undelete", "vol13").fitting("undelete");
+    group.backstay("volume", "delete", "vol13", "--delete-data", "--yes").fitting("volume-delete");
+    JsonNode back = group.backstay("volume", "undelete", "vol13").fitting("volume-undelete");
     assertThat(back.has("trouble")).as("%s", back).isFalse();
     try (RawClient client = connect("vol13")) {
       assertThat(client.read(MIB, written.length)).isEqualTo(written);

@@ -85,8 +85,7 @@ class WalbSamplesIT {
   @ParameterizedTest
   @MethodSource("wdiffs")
   void aWdiffIsIntactAndYieldsTheSameImageAsWalb(Path wdiff) throws Exception {
-    assertThat(json("inspect", "wdiff", wdiff.toString()).path("findingsCount").asLong(-1))
-        .isZero();
+    assertThat(json("tool", "inspect", wdiff.toString()).path("findingsCount").asLong(-1)).isZero();
     assertApplied(wdiff, wdiff);
   }
 
@@ -94,28 +93,29 @@ class WalbSamplesIT {
   @MethodSource("wdiffs")
   void aWdiffMergedIntoTheOtherFormatGivesTheSameImage(Path wdiff) throws Exception {
     String merged = directory.resolve("merged").toString();
-    String format = json("inspect", "wdiff", wdiff.toString()).path("format").asText();
-    if (format.equals("sorted")) json("merge-wdiff", "--indexed", "--to", merged, wdiff.toString());
-    else json("merge-wdiff", "--compression", "zstd:3", "--to", merged, wdiff.toString());
+    String format = json("tool", "inspect", wdiff.toString()).path("format").asText();
+    if (format.equals("sorted"))
+      json("tool", "merge-wdiff", "--indexed", "--to", merged, wdiff.toString());
+    else json("tool", "merge-wdiff", "--compression", "zstd:3", "--to", merged, wdiff.toString());
     assertApplied(wdiff, Path.of(merged));
   }
 
   @ParameterizedTest
   @MethodSource("wlogs")
   void aWlogIsIntactAndConvertsToTheSameImageAsItsReplay(Path wlog) throws Exception {
-    assertThat(json("inspect", "wlog", wlog.toString()).path("findingsCount").asLong(-1)).isZero();
+    assertThat(json("tool", "inspect", wlog.toString()).path("findingsCount").asLong(-1)).isZero();
     String sorted = directory.resolve("sorted").toString();
-    json("convert", "wlog-to-wdiff", wlog.toString(), sorted);
+    json("tool", "wlog-to-wdiff", wlog.toString(), sorted);
     assertApplied(wlog, Path.of(sorted));
     String indexed = directory.resolve("indexed").toString();
-    json("convert", "wlog-to-wdiff", wlog.toString(), indexed, "--indexed");
+    json("tool", "wlog-to-wdiff", wlog.toString(), indexed, "--indexed");
     assertApplied(wlog, Path.of(indexed));
   }
 
   @Test
   void theLogDeviceIsIntact() throws Exception {
     Path device = samples(".img").findFirst().orElseThrow();
-    JsonNode shown = json("inspect", "log-device", device.toString());
+    JsonNode shown = json("tool", "inspect", device.toString());
     assertThat(shown.path("findingsCount").asLong(-1)).isZero();
     assertThat(shown.path("end_lsid").asLong()).isEqualTo(2118);
   }
@@ -127,7 +127,7 @@ class WalbSamplesIT {
     byte[] image = new byte[stem.equals("bigdiscard") ? BIG_IMAGE_BYTES : IMAGE_BYTES];
     Arrays.fill(image, (byte) (stem.equals("bigdiscard") ? 0xff : 0));
     Path file = Files.write(directory.resolve("image"), image);
-    json("apply-wdiff", file.toString(), wdiff.toString());
+    json("tool", "apply-wdiff", file.toString(), wdiff.toString());
     byte[] found = MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(file));
     assertThat(HexFormat.of().formatHex(found))
         .isEqualTo(SHA256.getOrDefault(name, SHA256.get(stem)));

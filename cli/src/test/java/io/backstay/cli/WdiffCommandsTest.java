@@ -46,14 +46,14 @@ class WdiffCommandsTest extends OfflineCommands {
   })
   void applyingAConvertedWlogGivesTheSameImageAsItsReplay(String format, String compression)
       throws IOException {
-    List<String> convert = new ArrayList<>(List.of("convert", "wlog-to-wdiff"));
+    List<String> convert = new ArrayList<>(List.of("tool", "wlog-to-wdiff"));
     convert.addAll(List.of(sample("s512.wlog"), at("d.wdiff"), "--compression", compression));
     if (format.equals("indexed")) convert.add("--indexed");
-    JsonNode made = json(0, "convert-wlog-to-wdiff", convert.toArray(String[]::new));
+    JsonNode made = json(0, "tool-wlog-to-wdiff", convert.toArray(String[]::new));
     assertThat(made.path("format").asText()).isEqualTo(format);
     assertThat(made.path("records").asLong()).isEqualTo(24 + 13 + 4);
     assertThat(made.path("fileBytes").asLong()).isEqualTo(Files.size(Path.of(at("d.wdiff"))));
-    JsonNode done = json(0, "apply-wdiff", "apply-wdiff", image(65536), at("d.wdiff"));
+    JsonNode done = json(0, "tool-apply-wdiff", "tool", "apply-wdiff", image(65536), at("d.wdiff"));
     assertThat(done.path("bytesWritten").asLong()).isPositive();
     assertThat(sha256(image())).isEqualTo(S512);
     assertThat(files()).containsExactly("d.wdiff", "image");
@@ -62,20 +62,20 @@ class WdiffCommandsTest extends OfflineCommands {
   @Test
   void theWlogMayComeFromStdin() throws IOException {
     stdin = Files.readAllBytes(Path.of(sample("s512.wlog")));
-    assertThat(execute("convert", "wlog-to-wdiff", "-", at("d.wdiff"))).as(err()).isZero();
-    assertThat(execute("apply-wdiff", image(65536), at("d.wdiff"))).isZero();
+    assertThat(execute("tool", "wlog-to-wdiff", "-", at("d.wdiff"))).as(err()).isZero();
+    assertThat(execute("tool", "apply-wdiff", image(65536), at("d.wdiff"))).isZero();
     assertThat(sha256(image())).isEqualTo(S512);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"sorted", "indexed"})
   void mergedWdiffsOfBothFormatsGiveTheCombinedImage(String format) throws IOException {
-    List<String> merge = new ArrayList<>(List.of("merge-wdiff", "--to", at("m.wdiff")));
+    List<String> merge = new ArrayList<>(List.of("tool", "merge-wdiff", "--to", at("m.wdiff")));
     merge.addAll(List.of(sample("s512.sorted.snappy.wdiff"), sample("r512.indexed.snappy.wdiff")));
     if (format.equals("indexed")) merge.add("--indexed");
-    JsonNode made = json(0, "merge-wdiff", merge.toArray(String[]::new));
+    JsonNode made = json(0, "tool-merge-wdiff", merge.toArray(String[]::new));
     assertThat(made.path("inputs").asInt()).isEqualTo(2);
-    assertThat(execute("apply-wdiff", image(65536), at("m.wdiff"))).isZero();
+    assertThat(execute("tool", "apply-wdiff", image(65536), at("m.wdiff"))).isZero();
     assertThat(sha256(image())).isEqualTo(S512_R512);
   }
 
@@ -83,17 +83,17 @@ class WdiffCommandsTest extends OfflineCommands {
   void severalWdiffsAreAppliedInTheOrderGiven() throws IOException {
     String older = sample("s512.sorted.gzip.wdiff");
     String newer = sample("r512.sorted.snappy.wdiff");
-    assertThat(execute("apply-wdiff", image(65536), older, newer)).as(err()).isZero();
+    assertThat(execute("tool", "apply-wdiff", image(65536), older, newer)).as(err()).isZero();
     assertThat(sha256(image())).isEqualTo(S512_R512);
   }
 
   @Test
   void wdiffsBeyondTheOpenFileLimitAreMergedInGroups() throws IOException {
-    List<String> merge = new ArrayList<>(List.of("merge-wdiff", "--to", at("m.wdiff")));
+    List<String> merge = new ArrayList<>(List.of("tool", "merge-wdiff", "--to", at("m.wdiff")));
     for (int i = 0; i < 150; i++) merge.add(sample("s512.sorted.snappy.wdiff"));
     merge.add(sample("r512.sorted.snappy.wdiff"));
     assertThat(execute(merge.toArray(String[]::new))).as(err()).isZero();
-    assertThat(execute("apply-wdiff", image(65536), at("m.wdiff"))).isZero();
+    assertThat(execute("tool", "apply-wdiff", image(65536), at("m.wdiff"))).isZero();
     assertThat(sha256(image())).isEqualTo(S512_R512);
     assertThat(files()).containsExactly("image", "m.wdiff");
   }
@@ -104,10 +104,8 @@ class WdiffCommandsTest extends OfflineCommands {
     Path wlog = directory.resolve("long.wlog");
     writeLongWlog(wlog, image, 160);
     assertThat(Files.size(wlog)).isGreaterThan(150L << 20);
-    assertThat(execute("convert", "wlog-to-wdiff", wlog.toString(), at("d.wdiff")))
-        .as(err())
-        .isZero();
-    assertThat(execute("apply-wdiff", image(image.length), at("d.wdiff"))).isZero();
+    assertThat(execute("tool", "wlog-to-wdiff", wlog.toString(), at("d.wdiff"))).as(err()).isZero();
+    assertThat(execute("tool", "apply-wdiff", image(image.length), at("d.wdiff"))).isZero();
     assertThat(Arrays.equals(Files.readAllBytes(Path.of(image())), image)).isTrue();
     assertThat(files()).containsExactly("d.wdiff", "image", "long.wlog");
   }
@@ -116,8 +114,8 @@ class WdiffCommandsTest extends OfflineCommands {
   void anExistingFileIsNotOverwritten() throws IOException {
     Files.writeString(directory.resolve("d.wdiff"), "mine");
     String[][] commands = {
-      {"convert", "wlog-to-wdiff", sample("s512.wlog"), at("d.wdiff")},
-      {"merge-wdiff", "--to", at("d.wdiff"), sample("s512.sorted.snappy.wdiff")}
+      {"tool", "wlog-to-wdiff", sample("s512.wlog"), at("d.wdiff")},
+      {"tool", "merge-wdiff", "--to", at("d.wdiff"), sample("s512.sorted.snappy.wdiff")}
     };
     for (String[] command : commands) {
       assertThat(execute(command)).isEqualTo(4);
@@ -135,12 +133,13 @@ class WdiffCommandsTest extends OfflineCommands {
     Path bad = directory.resolve("bad");
     for (byte[] content : List.of(damaged, Arrays.copyOf(wlog, 7000), new byte[9000], wdiff)) {
       Files.write(bad, content);
-      assertThat(execute("convert", "wlog-to-wdiff", bad.toString(), at("d.wdiff"))).isEqualTo(1);
+      assertThat(execute("tool", "wlog-to-wdiff", bad.toString(), at("d.wdiff"))).isEqualTo(1);
       assertThat(err()).contains("the file is not in the expected format");
     }
     for (byte[] content : List.of(Arrays.copyOf(wdiff, 5000), new byte[9000], wlog)) {
       Files.write(bad, content);
-      assertThat(execute("merge-wdiff", "--to", at("d.wdiff"), bad.toString())).isEqualTo(1);
+      assertThat(execute("tool", "merge-wdiff", "--to", at("d.wdiff"), bad.toString()))
+          .isEqualTo(1);
       assertThat(err()).contains("the file is not in the expected format", bad.toString());
     }
     assertThat(files()).containsExactly("bad");
@@ -152,32 +151,35 @@ class WdiffCommandsTest extends OfflineCommands {
     wdiff[wdiff.length - 4097] ^= 1; // The last payload.
     Path damaged = Files.write(directory.resolve("damaged"), wdiff);
     String image = image(65536);
-    assertThat(execute("apply-wdiff", image, sample("r512.sorted.snappy.wdiff"), damaged + ""))
+    assertThat(
+            execute("tool", "apply-wdiff", image, sample("r512.sorted.snappy.wdiff"), damaged + ""))
         .isEqualTo(1);
     assertThat(Files.readAllBytes(Path.of(image))).containsOnly(0);
   }
 
   @Test
   void anImageSmallerThanTheVolumeIsRefused() throws IOException {
-    assertThat(execute("apply-wdiff", image(512), sample("s512.sorted.snappy.wdiff"))).isEqualTo(4);
+    assertThat(execute("tool", "apply-wdiff", image(512), sample("s512.sorted.snappy.wdiff")))
+        .isEqualTo(4);
     assertThat(err()).contains("[too-small, exit 4]", "truncate -s ");
   }
 
   @Test
   void aMissingFileExitsWith6() {
-    assertThat(execute("convert", "wlog-to-wdiff", at("none"), at("d.wdiff"))).isEqualTo(6);
-    assertThat(execute("merge-wdiff", "--to", at("d.wdiff"), at("none"))).isEqualTo(6);
-    assertThat(execute("apply-wdiff", at("none"), sample("s512.sorted.snappy.wdiff"))).isEqualTo(6);
-    assertThat(execute("inspect", "wdiff", at("none"))).isEqualTo(6);
-    assertThat(execute("merge-wdiff", "--to", at("no/d"), sample("s512.sorted.snappy.wdiff")))
+    assertThat(execute("tool", "wlog-to-wdiff", at("none"), at("d.wdiff"))).isEqualTo(6);
+    assertThat(execute("tool", "merge-wdiff", "--to", at("d.wdiff"), at("none"))).isEqualTo(6);
+    assertThat(execute("tool", "apply-wdiff", at("none"), sample("s512.sorted.snappy.wdiff")))
+        .isEqualTo(6);
+    assertThat(execute("tool", "inspect", at("none"))).isEqualTo(6);
+    assertThat(
+            execute("tool", "merge-wdiff", "--to", at("no/d"), sample("s512.sorted.snappy.wdiff")))
         .isEqualTo(6);
   }
 
   @Test
   void anUnknownCompressionExitsWith2() {
     assertThat(
-            execute(
-                "convert", "wlog-to-wdiff", sample("s512.wlog"), at("d"), "--compression", "rar"))
+            execute("tool", "wlog-to-wdiff", sample("s512.wlog"), at("d"), "--compression", "rar"))
         .isEqualTo(2);
     assertThat(err()).contains("none, gzip, snappy, lzma, lz4 or zstd");
   }
@@ -185,7 +187,7 @@ class WdiffCommandsTest extends OfflineCommands {
   @Test
   void aSortedWdiffIsShownInWalbTerms() throws IOException {
     JsonNode shown =
-        json(0, "inspect-wdiff", "inspect", "wdiff", "--records", sample("full.sorted.wdiff"));
+        json(0, "tool-inspect-wdiff", "tool", "inspect", "--records", sample("full.sorted.wdiff"));
     assertThat(shown.path("format").asText()).isEqualTo("sorted");
     assertThat(shown.path("packs").asInt()).isOne();
     assertThat(shown.path("records")).hasSize(2);
@@ -197,7 +199,7 @@ class WdiffCommandsTest extends OfflineCommands {
   @Test
   void anIndexedWdiffIsShownWithThePiecesOfItsPayloads() throws IOException {
     String file = sample("bigdiscard.indexed.snappy.wdiff");
-    JsonNode shown = json(0, "inspect-wdiff", "inspect", "wdiff", "--records", file);
+    JsonNode shown = json(0, "tool-inspect-wdiff", "tool", "inspect", "--records", file);
     assertThat(shown.path("n_data").asInt()).isEqualTo(3);
     List<Integer> offsets = new ArrayList<>();
     for (JsonNode record : shown.path("records"))
@@ -205,7 +207,7 @@ class WdiffCommandsTest extends OfflineCommands {
         offsets.add(record.path("io_offset").asInt());
     assertThat(offsets).containsExactly(0, 2);
     out.reset();
-    assertThat(execute("inspect", "wdiff", file)).isZero();
+    assertThat(execute("tool", "inspect", file)).isZero();
     assertThat(out()).contains("indexed wdiff, uuid", "nothing is wrong");
   }
 
@@ -214,15 +216,15 @@ class WdiffCommandsTest extends OfflineCommands {
     byte[] wdiff = Files.readAllBytes(Path.of(sample("s512.sorted.snappy.wdiff")));
     wdiff[32 + 4096 + 5] ^= 1; // The first payload.
     Path damaged = Files.write(directory.resolve("damaged"), wdiff);
-    JsonNode shown = json(10, "inspect-wdiff", "inspect", "wdiff", damaged.toString());
+    JsonNode shown = json(10, "tool-inspect-wdiff", "tool", "inspect", damaged.toString());
     assertThat(shown.path("findingsCount").asLong()).isOne();
     assertThat(shown.path("totals").path("normal").asLong()).isGreaterThan(1);
     wdiff[32 + 4096 + 5] ^= 1;
     Files.write(damaged, Arrays.copyOf(wdiff, 5000));
-    shown = json(10, "inspect-wdiff", "inspect", "wdiff", damaged.toString());
+    shown = json(10, "tool-inspect-wdiff", "tool", "inspect", damaged.toString());
     assertThat(shown.path("findings").path(0).path("found").asText())
         .contains("the middle of a pack");
-    assertThat(execute("inspect", "wdiff", sample("s512.wlog"))).isEqualTo(1);
+    assertThat(execute("tool", "inspect", "--format", "wdiff", sample("s512.wlog"))).isEqualTo(1);
   }
 
   /** Packs of 15 writes of 64 KiB, all to the same MiB. */

@@ -196,11 +196,10 @@ class LauncherIT {
     return failed;
   }
 
-  /** Other words after "test" are a command of the program. */
   @Test
   void failureSimulationCommandsArePassedToTheProgram() throws IOException {
-    assertThat(launcher(jdk("jdk-25", "25")).run("test", "fail-server", "a0").out())
-        .contains("backstay.jar test fail-server a0");
+    assertThat(launcher(jdk("jdk-25", "25")).run("drill", "fail-server", "a0").out())
+        .contains("backstay.jar drill fail-server a0");
   }
 
   @Test

@@ -41,7 +41,7 @@ class NoexecIT {
         new Script(unshared, Path.of("/usr/sbin"))
             .with("BACKSTAY_NO_BUILD", 1)
             .with("BACKSTAY_JAVA_HOME", System.getProperty("java.home"))
-            .run("apply-wdiff", image.toString(), wdiff.toString());
+            .run("tool", "apply-wdiff", image.toString(), wdiff.toString());
     assertThat(outcome.code()).as(outcome.err()).isZero();
   }
 }

@@ -208,7 +208,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
               Refusal.of(RefusalCode.WRONG_STATE, "the volume was cleared")
                   .attempted("%s of %s".formatted(start.work().kind().word(), start.volume()))
                   .next(
-                      "undelete the volume first: backstay undelete "
+                      "undelete the volume first: backstay volume undelete "
                           + Names.volumeOf(start.volume())));
     }
   }

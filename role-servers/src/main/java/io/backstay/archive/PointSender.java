@@ -59,7 +59,7 @@ record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImage
               .attempted(attempted)
               .found(e.getMessage())
               .next(
-                  "if another archive has the volume: backstay heal %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
+                  "if another archive has the volume: backstay repair start %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
                       .formatted(open.volume(), parts.config().name())));
     }
     store.update(open.volume(), before -> before.release(holder));

@@ -394,7 +394,7 @@ final class CatalogRules {
           state,
           full(
               "volumes",
-              "a group can have at most %d volumes; clear some volumes, or create another group"
+              "a group can have at most %d volumes; delete some volumes, or create another group"
                   .formatted(CatalogView.VOLUMES_MAX)));
     return decision.next().sizes().recordBytes() > RECORDS_BYTES_MAX
         ? refused(state, full("records", "remove servers or volumes that are no longer needed"))

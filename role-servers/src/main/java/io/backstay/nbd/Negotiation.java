@@ -36,7 +36,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
   private static final int AHEAD_BYTES_MAX = 512 * 1024;
 
   private static final String NEEDS_TLS =
-      "TCP connections require TLS and a certificate; see 'backstay volume client'. On the"
+      "TCP connections require TLS and a certificate; see 'backstay volume certificate'. On the"
           + " same host, use the Unix socket listed by 'backstay volume show'";
 
   /** Marks an operator's socket, so that it can be closed if the operator is removed. */

@@ -185,7 +185,7 @@ public final class PathUses {
             .found("it is " + other)
             .next(
                 wanted.kind() == PathUse.Kind.TARGET
-                    ? "restore to another path, or use 'backstay export %s' to access a point without copying it"
+                    ? "restore to another path, or use 'backstay export open %s' to access a point without copying it"
                         .formatted(wanted.volume())
                     : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'"));
   }

@@ -104,7 +104,7 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
             .attempted("create the log of %s at %s".formatted(volume, facts.path()))
             .found(facts.words())
             .next(
-                "run 'backstay inspect log-device %s' to check whether the device holds a volume's log, which may contain that volume's newest writes. If it does not, specify a path that does not exist yet, or an empty block device (blkdiscard -z)"
+                "run 'backstay tool inspect %s' to check whether the device holds a volume's log, which may contain that volume's newest writes. If it does not, specify a path that does not exist yet, or an empty block device (blkdiscard -z)"
                     .formatted(facts.path())));
   }
 

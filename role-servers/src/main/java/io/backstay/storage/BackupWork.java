@@ -33,7 +33,7 @@ record BackupWork<W extends Work.Backup>(
           Refusal.of(RefusalCode.WRONG_STATE, "this storage server is a standby for the volume")
               .attempted("back up %s from %s".formatted(start.volume(), parts.config().name()))
               .found("the target is " + record.storage())
-              .next("to change the target: backstay target set " + start.volume()));
+              .next("to change the target: backstay volume standby promote " + start.volume()));
     Optional<Shipping> shipping = before.record().flatMap(ProtectionRecord::shipping);
     if (shipping.isEmpty() || !shipping.get().proxies().isEmpty()) return before;
     throw new RefusedException(

@@ -84,7 +84,7 @@ record DqliteNodes(String self, GrantCheck grants, Approved approved) {
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.GRANT_REQUIRED, "an operator must approve replacing the directories")
-              .next("backstay recover approve " + exchange.cluster()));
+              .next("backstay run approve recover/" + exchange.cluster()));
     grants.check(
         aside.grant().get(),
         DqliteExchange.GRANT,

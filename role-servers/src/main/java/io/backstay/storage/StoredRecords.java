@@ -92,7 +92,8 @@ record StoredRecords(
               .found(
                   "the volume was cleared while this server was offline, or the server was"
                       + " restored to an older state")
-              .next("restore a newer copy of the storage server's directory, or clear the volume"));
+              .next(
+                  "restore a newer copy of the storage server's directory, or delete the volume"));
     store
         .update(volume, before -> before.under(newer, record, parts.config().name()))
         .record()

@@ -125,7 +125,7 @@ record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolu
               .attempted("clear " + volume)
               .found(e.getMessage())
               .next(
-                  "run 'backstay volume accept-loss %s' to keep the remaining data, then clear the volume again"
+                  "run 'backstay volume accept-loss %s' to keep the remaining data, then delete the volume again"
                       .formatted(volume)));
     }
   }

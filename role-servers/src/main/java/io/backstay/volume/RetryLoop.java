@@ -182,7 +182,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         .attempted("%s of %s".formatted(live.entry().work().kind().word(), live.volume()))
         .found(found.getMessage())
         .next(
-            "run 'backstay heal %s' to repair the data from another archive"
+            "run 'backstay repair start %s' to repair the data from another archive"
                 .formatted(live.volume()));
   }
 

@@ -142,7 +142,7 @@ class StandbyIT {
     assertThatThrownBy(() -> group.otherStorage.start("run/backup", epoch, backup))
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.refusal().next()).contains("backstay target set vol0"));
+            e -> assertThat(e.refusal().next()).contains("backstay volume standby promote vol0"));
   }
 
   @Test

@@ -179,8 +179,8 @@ class AgedGroupIT {
     group.succeed("status");
     recoverLostVolume();
 
-    group.succeed("retain", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48");
-    group.succeed("retain", VOLUME);
+    group.succeed("retention", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48");
+    group.succeed("retention", "apply", VOLUME);
     List<Long> kept = gids();
     assertThat(kept).contains(5000L, 60_000L).hasSizeBetween(16_000, 17_500);
     assertRestored(60_000, "--gid", "60000");
@@ -226,7 +226,7 @@ class AgedGroupIT {
     }
     String gid = Long.toString(aged.secondImageGid() + 10);
     assertThat(group.backstay("verify", VOLUME, "--gid", gid).exit()).isNotZero();
-    group.succeed("heal", VOLUME, "--archive", "a0", "--from", "a1");
+    group.succeed("repair", "start", VOLUME, "--archive", "a0", "--from", "a1");
     group.succeed("verify", VOLUME, "--gid", gid);
   }
 
@@ -256,7 +256,7 @@ class AgedGroupIT {
   }
 
   private void assertExported(long gid) throws Exception {
-    JsonNode export = group.succeed("export", VOLUME, "--gid", Long.toString(gid));
+    JsonNode export = group.succeed("export", "open", VOLUME, "--gid", Long.toString(gid));
     Path file = directory.resolve("exported.img");
     Process copy =
         new ProcessBuilder("nbdcopy", export.path("nbdUri").asText(), file.toString())
@@ -264,7 +264,7 @@ class AgedGroupIT {
             .start();
     assertThat(copy.waitFor()).isZero();
     Age.compare(file, gid);
-    group.succeed("export", VOLUME, "--close", export.path("name").asText());
+    group.succeed("export", "close", VOLUME, export.path("name").asText());
   }
 
   private static String[] words(List<String> first, String... more) {

@@ -86,14 +86,15 @@ class AnyHostDiesIT {
     join("h2", "--archives 0 --workers 1");
     join("h3", "--archives 0 --workers 1");
     join(DATA, "--storages 1 --proxies 1 --archives 1");
-    on("h1", "backstay operator add alice --to /alice", "tar -C / -cf /keys alice");
+    on("h1", "backstay group operator add alice --to /alice", "tar -C / -cf /keys alice");
     Files.copy(hosts.at("h1", "/keys"), hosts.at(DATA, "/keys"));
     on(DATA, "tar -C / -xf /keys");
     written = HostVolume.add(hosts, "written", DATA, "s1", "a1");
     for (String volume : List.of("still", "changed", "cancelled", "scheduled")) {
       on(DATA, fill(volume), "chown backstay /srv/" + volume);
       asOperator(
-          "volume add %1$s --kind plain --data /srv/%1$s --on s1 --archive a1".formatted(volume));
+          "volume add %1$s --kind plain --data /srv/%1$s --server s1 --archive a1"
+              .formatted(volume));
       asOperator("backup full " + volume);
     }
     timed("catalog add, killed again and again", () -> killedUntilDone("h1", "catalog add h2 h3"));

@@ -32,7 +32,7 @@ class ChangedHostsIT {
                     "backstay up --gateways 0 --address h1 >&2",
                     "echo 'a long passphrase' >pass",
                     "backstay kit write first.kit --passphrase-file pass >&2",
-                    "backstay operator add alice --to ~/alice >&2",
+                    "backstay group operator add alice --to ~/alice >&2",
                     "backstay host invite h2"))
             .strip();
     assertThat(hosts.succeed("h2", List.of("backstay join " + line)))
@@ -79,11 +79,11 @@ class ChangedHostsIT {
             "export BACKSTAY_DIR=~/alice",
             "backstay volume add vol0 --kind plain --device h1:/srv/disk.img",
             "backstay backup full vol0",
-            "backstay volume clear vol0 --yes"));
-    assertThat(hosts.succeed("h2", List.of("backstay log")))
-        .contains("operator add alice", "join LINE", "volume clear vol0 --yes")
+            "backstay volume delete vol0 --yes"));
+    assertThat(hosts.succeed("h2", List.of("backstay group log")))
+        .contains("group operator add alice", "join LINE", "volume delete vol0 --yes")
         .containsPattern("root +alice +done +backstay backup full vol0");
-    hosts.succeed("h1", List.of("backstay operator remove alice"));
+    hosts.succeed("h1", List.of("backstay group operator remove alice"));
     assertThat(await("h3", false, "backstay --dir ~/alice volume list").err())
         .contains("does not belong to the group");
 

@@ -134,7 +134,7 @@ class ContinuousProofIT {
 
   /** Merges at a1. */
   private void merge(String volume, long from, long to) throws IOException, InterruptedException {
-    String[] span = {"--from", Long.toString(from), "--to", Long.toString(to)};
+    String[] span = {"--between", Long.toString(from), Long.toString(to)};
     group.succeed("merge", volume, span[0], span[1], span[2], span[3], "--archive", "a1", "--yes");
   }
 

@@ -203,7 +203,8 @@ final class ContinuousVolume extends WrittenVolume {
   /** The content of an export of the point. */
   byte[] exported(Point point) throws IOException, InterruptedException {
     String gid = Long.toString(point.gid);
-    JsonNode export = group.succeed("export", name, "--gid", gid, "--archive", point.archive);
+    JsonNode export =
+        group.succeed("export", "open", name, "--gid", gid, "--archive", point.archive);
     byte[] image = read(export);
     close(export);
     return image;
@@ -233,7 +234,7 @@ final class ContinuousVolume extends WrittenVolume {
   void close(JsonNode export) throws IOException, InterruptedException {
     String server = export.path("archive").asText();
     String closed = export.path("name").asText();
-    group.succeed("export", name, "--close", closed, "--archive", server, "--yes");
+    group.succeed("export", "close", name, closed, "--archive", server, "--yes");
   }
 
   /** Compares an image with the writes up to that moment. */

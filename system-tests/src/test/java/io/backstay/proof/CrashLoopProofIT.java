@@ -90,7 +90,7 @@ class CrashLoopProofIT {
   void anArchiveOutOfHeapIsAFindingAndItsWorkCanBeCancelledWhileItIsDown() throws Exception {
     String run = startCrawlingRestore("no-heap");
     awaitWriting(run);
-    group.succeed("export", "vol0", "--name", "old");
+    group.succeed("export", "open", "vol0", "--name", "old");
     Files.writeString(javaOptions, "-Xms7m -Xmx7m -Xmn1m");
     crash();
 
@@ -106,7 +106,7 @@ class CrashLoopProofIT {
     LiveGroup.signal("STOP", worker);
     try {
       Files.writeString(javaOptions, "");
-      group.succeed("export", "vol0", "--close", "old");
+      group.succeed("export", "close", "vol0", "old");
       Await.until("the end of the restore", () -> states().contains("a0 ARCHIVED"));
     } finally {
       LiveGroup.signal("CONT", worker);

@@ -40,7 +40,7 @@ class DrillIT {
   @MethodSource("kinds")
   void everyByteSurvivesTheDrill(String kind, @TempDir Path directory) throws Exception {
     Prerequisites.requireTemporal();
-    Answer ran = CommandLines.run(directory, "-o", "json", "drill", kind);
+    Answer ran = CommandLines.run(directory, "-o", "json", "drill", "run", kind);
     assertThat(ran.exit()).as(ran.err()).isZero();
     JsonNode result = Cbor.json().readTree(ran.out()).path(0);
     assertThat(result.path("kind").asText()).isEqualTo(kind);

@@ -91,7 +91,10 @@ class HostMistakesIT {
   private void answersNameTheirHost() throws Exception {
 
     assertThat(
-            on("h1", "backstay export vol --archive a1 --name e", "backstay export vol --close e"))
+            on(
+                "h1",
+                "backstay export open vol --archive a1 --name e",
+                "backstay export close vol e"))
         .contains("on host h2");
     assertThat(run("h2", "backstay run list").err())
         .contains("no operator key", "ssh h1")
@@ -112,7 +115,7 @@ class HostMistakesIT {
     assertThat(on("h1", "backstay policy add p --volumes vol --every 1d --keep 14d 2>&1"))
         .contains("a1 keeps points according to the shared policy");
 
-    assertThat(on("h1", "backstay retain vol --archive a1 --dry-run"))
+    assertThat(on("h1", "backstay retention apply vol --archive a1 --dry-run"))
         .doesNotContain("no policy", "no retention policy");
     assertThat(run("h1", "backstay doctor").out()).doesNotContain("schedule-", "retention-");
     on("h1", "backstay policy remove p");
@@ -146,7 +149,7 @@ class HostMistakesIT {
         "h1",
         "backstay run wait hash-backup/big",
         "backstay check big",
-        "backstay volume clear big --yes");
+        "backstay volume delete big --yes");
   }
 
   private void serversRunAgainAfterAReinstallation() throws Exception {
@@ -220,7 +223,7 @@ class HostMistakesIT {
     // Both archives are on one host now if h2 won the race, and doctor rightly says so.
     assertThat(run(first, "backstay doctor").out())
         .doesNotContainPattern("(vol|late): (?!copies-together)");
-    on(first, "backstay volume clear vol --yes");
+    on(first, "backstay volume delete vol --yes");
     assertThat(run(first, "backstay doctor").out()).doesNotContain("volume-unknown");
   }
 }

@@ -45,7 +45,7 @@ final class HostVolume implements AutoCloseable {
     hosts.succeed(
         "h1",
         List.of(
-            "backstay volume add %s --on %s --size %dM --tail-size 8M --archive %s --release-on archive"
+            "backstay volume add %s --server %s --size %dM --tail-size 8M --archive %s --release-on archive"
                 .formatted(name, storage, MEBIBYTES, String.join(",", archives))));
     String uri = json(hosts, "h1", "volume show " + name).path("volume").path("nbdUri").asText();
     String socket = NbdClient.address(uri).getPath().toString();

@@ -35,7 +35,7 @@ class KilledCommonSnapshotIT {
     records = new NumberedRecords(group);
     pipe = directory.resolve("pipe");
     group.succeed(
-        "volume", "hook", "vol1", "--before-cut", "test ! -p %1$s || cat %1$s".formatted(pipe));
+        "volume", "set", "vol1", "--before-cut", "test ! -p %1$s || cat %1$s".formatted(pipe));
   }
 
   @ParameterizedTest(name = "{0} is killed")

@@ -61,7 +61,7 @@ class KilledCopiesIT {
     write(MEBIBYTES);
     group.succeed("backup", "full", "vol0");
     group.succeed("replicate", "vol0", "--to", "a1");
-    group.succeed("retain", "set", "vol0", "--keep-last", "2");
+    group.succeed("retention", "set", "vol0", "--keep-last", "2");
   }
 
   static Stream<Arguments> kills() {
@@ -110,7 +110,7 @@ class KilledCopiesIT {
               write(1);
               snapshot();
             }
-            yield group.start("retain", "vol0");
+            yield group.start("retention", "apply", "vol0");
           }
         };
     Transfers.awaitSent(

@@ -28,8 +28,8 @@ class KilledTwinsIT {
   @BeforeAll
   void start(@TempDir Path directory) throws Exception {
     group = LiveGroup.launched(directory.resolve("group"), "--storages", "2");
-    volume = ContinuousVolume.add(group, "vol0", List.of("a0"), 3, "--on", "s0");
-    group.succeed("volume", "standby", "add", "vol0", "--on", "s1");
+    volume = ContinuousVolume.add(group, "vol0", List.of("a0"), 3, "--server", "s0");
+    group.succeed("volume", "standby", "add", "vol0", "--server", "s1");
     volume.join("s1");
     volume.backUp();
   }
@@ -42,7 +42,7 @@ class KilledTwinsIT {
   @MethodSource("parties")
   void everyByteIsCorrect(String party) throws Exception {
     String next = volume.show().path("storage").asText().equals("s0") ? "s1" : "s0";
-    LiveGroup.Running command = group.start("target", "set", "vol0", next);
+    LiveGroup.Running command = group.start("volume", "standby", "promote", "vol0", next);
     Transfers.awaitSent(group, next + "/storage", "vol0", 0, command);
     group.kill(party);
     LiveGroup.Ran answer = command.await();

@@ -53,11 +53,11 @@ class LostHostsIT {
       hosts = all;
       hosts.givePackage("h1", "h2", "h3", "h4", OPERATORS);
       timed("from apt install to the first restorable point", this::install);
-      String all3 = "--storages 1 --proxies 1 --archives 1 --label datacenter=north";
+      String all3 = "--storages 1 --proxies 1 --archives 1 --location datacenter=north";
       timed("a second host joins", () -> join("h2", all3));
       join("h3", all3);
-      join("h4", "--label datacenter=south");
-      hosts.succeed("h1", List.of("backstay volume clear vol0 --yes"));
+      join("h4", "--location datacenter=south");
+      hosts.succeed("h1", List.of("backstay volume delete vol0 --yes"));
       volumes.add(HostVolume.add(hosts, "vol1", "h1", "s0", "a1", "a3"));
       volumes.add(HostVolume.add(hosts, "vol2", "h2", "s1", "a2", "a3"));
       volumes.add(HostVolume.add(hosts, "vol3", "h3", "s2", "a0", "a3"));
@@ -81,7 +81,7 @@ class LostHostsIT {
         "h1",
         List.of(
             "apt-get install --yes --no-install-recommends /backstay.deb",
-            "backstay up --gateways 0 --address h1 --label datacenter=north",
+            "backstay up --gateways 0 --address h1 --location datacenter=north",
             "backstay volume add vol0 --size 16M",
             "backstay backup full vol0"));
   }
@@ -103,7 +103,7 @@ class LostHostsIT {
 
   private void addOperator() throws IOException, InterruptedException {
     hosts.succeed(
-        "h1", List.of("backstay operator add alice --to /alice", "tar -C / -cf /keys alice"));
+        "h1", List.of("backstay group operator add alice --to /alice", "tar -C / -cf /keys alice"));
     Files.copy(hosts.at("h1", "/keys"), hosts.at(OPERATORS, "/keys"));
     asOperator(
         "apt-get install --yes --no-install-recommends /backstay.deb",

@@ -66,14 +66,14 @@ class LostPairsIT {
           "logged",
           "--size",
           "4M",
-          "--on",
+          "--server",
           "s0",
           "--archive",
           "a0,a1",
           "--proxy",
           "p0,p1");
       group.succeed("backup", "full", volume);
-      group.succeed("volume", "standby", "add", volume, "--on", "s1");
+      group.succeed("volume", "standby", "add", volume, "--server", "s1");
       write(volume, 1);
       group.succeed("snapshot", "take", volume, "--label", "first");
     }

@@ -109,7 +109,7 @@ class MachineHostDiesIT {
         "backstay kit write kit --passphrase-file pass");
     String invitation = on("h1", "backstay host invite h2 --storages 1 --archives 1");
     on("h2", INSTALL, "echo %s | backstay join -".formatted(invitation.strip()));
-    on("h1", "backstay operator add alice --to /alice", "tar -C / -cf /keys alice");
+    on("h1", "backstay group operator add alice --to /alice", "tar -C / -cf /keys alice");
     Files.copy(hosts.at("h1", "/keys"), hosts.at(OPERATOR, "/keys"));
     on(OPERATOR, INSTALL, "tar -C / -xf /keys");
     Files.copy(guest.resolve("uefi.qcow2"), hosts.at("h2", IMAGES + "/web.qcow2"));
@@ -168,9 +168,9 @@ class MachineHostDiesIT {
   @Test
   @Order(2)
   void theRunningGuestKeepsItsIdentityToItself() throws Exception {
-    assertThat(asOperator("vm restore web --on h1").err())
+    assertThat(asOperator("vm restore web --host h1").err())
         .contains("will be a copy", "is running on h2");
-    assertThat(asOperator("vm restore web --on h1 --lost h2").err())
+    assertThat(asOperator("vm restore web --host h1 --lost h2").err())
         .contains("still running on h2");
   }
 
@@ -180,11 +180,11 @@ class MachineHostDiesIT {
     String uuid = on("h2", "virsh domuuid web");
     hosts.succeed("wipe", "h2");
     operator("schedule trigger web"); // These backups wait for the lost host.
-    assertThat(asOperator("vm restore web --on h1").err()).contains("--lost h2");
+    assertThat(asOperator("vm restore web --host h1").err()).contains("--lost h2");
     timed(
         "a VM runs on another host",
         () -> {
-          operator("vm restore web --as timed --on h1 --lost h2 --start --detach");
+          operator("vm restore web --as timed --host h1 --lost h2 --start --detach");
           await("the start", () -> on("h1", "virsh list --name").contains("timed"));
         });
     timed("its guest has booted", () -> awaitAgent("h1", "timed"));
@@ -196,7 +196,7 @@ class MachineHostDiesIT {
     for (double seconds = 2; servers.hasNext(); seconds *= 1.3) {
       hosts.run(
           OPERATOR,
-          "timeout --foreground -s KILL %.1f backstay --dir /alice vm restore web --on h1 --lost h2 --start"
+          "timeout --foreground -s KILL %.1f backstay --dir /alice vm restore web --host h1 --lost h2 --start"
               .formatted(seconds));
       if (hasRun()) kill(servers.next());
     }
@@ -239,13 +239,13 @@ class MachineHostDiesIT {
     operator("schedule trigger web");
 
     await("a new moment", () -> operator("point list web-vda").size() > before && hasMoment("a0"));
-    assertThat(operator("vm list --on h1").at("/0/disks/1/volume").asText()).isEqualTo("web-vdb");
+    assertThat(operator("vm list --host h1").at("/0/disks/1/volume").asText()).isEqualTo("web-vdb");
   }
 
   @Test
   @Order(5)
   void filesAreDownloadedThroughTheConsole() throws Exception {
-    String token = operator("console token --name files --may see,files").path("token").asText();
+    String token = operator("group token add --name files --may see,files").path("token").asText();
     String url =
         Cbor.json()
             .readTree(on("h1", "backstay console -o json"))
@@ -285,7 +285,7 @@ class MachineHostDiesIT {
   }
 
   private String lastDrill() throws Exception {
-    return operator("vm list --on h1").at("/0/drill/outcome").asText();
+    return operator("vm list --host h1").at("/0/drill/outcome").asText();
   }
 
   @Test

@@ -46,7 +46,7 @@ class NewCopiesIT {
 
       long hanging = group.pid("a1");
       LiveGroup.signal("STOP", hanging);
-      group.succeed("test", "fail-server", "a0", "--duration", "1h");
+      group.succeed("drill", "fail-server", "a0", "--duration", "1h");
       // These backups hold their volumes while they wait for a0.
       group.succeed("backup", "hash", "vol0", "--detach");
       group.succeed("backup", "hash", "plain", "--detach");
@@ -76,7 +76,7 @@ class NewCopiesIT {
 
       // The archive returns after all, and catches up. The new copy stays.
       volume.writes().start();
-      group.succeed("test", "end");
+      group.succeed("drill", "end");
       volume.compareCopies(System.out::println);
       assertThat(volume.show().path("archives")).hasSize(3);
     }

@@ -48,7 +48,7 @@ final class NumberedRecords implements AutoCloseable {
           "1M",
           "--log-size",
           "256M",
-          "--on",
+          "--server",
           storage);
       group.succeed("backup", "full", volume);
       addresses.add(group.succeed("volume", "show", volume).at("/volume/nbdUri").asText());
@@ -96,7 +96,7 @@ final class NumberedRecords implements AutoCloseable {
   }
 
   private long recordIn(String volume, String option, String value) throws IOException {
-    JsonNode export = group.succeed("export", volume, option, value);
+    JsonNode export = group.succeed("export", "open", volume, option, value);
     String name = export.path("name").asText();
     ByteBuffer sector = ByteBuffer.allocate(512);
     try (NbdSource disk =
@@ -104,7 +104,7 @@ final class NumberedRecords implements AutoCloseable {
             NbdEndpoint.at(NbdClient.address(export.path("nbdUri").asText())), name)) {
       disk.read(0, sector);
     }
-    group.succeed("export", volume, "--close", name);
+    group.succeed("export", "close", volume, name);
     return sector.getLong(0);
   }
 

@@ -110,7 +110,7 @@ class PointsProofIT {
     LiveGroup.Ran restored =
         group.backstay("restore", "moments", "--to", path, "--overwrite", "--yes");
     assertThat(restored.exit()).as("%s", restored).isEqualTo(7);
-    LiveGroup.Ran applied = group.backstay("apply-wdiff", path, path);
+    LiveGroup.Ran applied = group.backstay("tool", "apply-wdiff", path, path);
     assertThat(applied.exit()).as("%s", applied).isEqualTo(7);
   }
 
@@ -139,14 +139,14 @@ class PointsProofIT {
       List<Point> points = volume.points("a0");
       Point base = points.get(1);
       Point served = points.get(SOME_POINTS / 2);
-      JsonNode export = group.succeed("export", "folded", "--gid", "" + served.gid());
+      JsonNode export = group.succeed("export", "open", "folded", "--gid", "" + served.gid());
       byte[] first = ContinuousVolume.read(export);
 
       readWhile(export, first, "apply", "folded", "--gid", "" + base.gid(), "--yes");
       Point newest = volume.points("a0").getLast();
       String from = Long.toString(served.gid());
       String to = Long.toString(newest.gid());
-      readWhile(export, first, "merge", "folded", "--from", from, "--to", to, "--yes");
+      readWhile(export, first, "merge", "folded", "--between", from, to, "--yes");
       LiveGroup.Ran over = group.backstay("apply", "folded", "--gid", to, "--yes");
       assertThat(over.exit()).as("what is served is held: %s", over).isEqualTo(7);
 
@@ -173,7 +173,7 @@ class PointsProofIT {
     try (ContinuousVolume volume = add("lab", "a0")) {
       Point point = volume.points("a0").get(2);
       String gid = Long.toString(point.gid());
-      JsonNode export = group.succeed("export", "lab", "--gid", gid, "--writable");
+      JsonNode export = group.succeed("export", "open", "lab", "--gid", gid, "--writable");
       byte[] expected = ContinuousVolume.read(export);
       byte[] own = new byte[70_000 / 512 * 512];
       new Random(seed).nextBytes(own);
@@ -227,7 +227,8 @@ class PointsProofIT {
       group.succeed("verify", "rotten", "--gid", "" + last.gid(), "--archive", "a1");
       Restored other = volume.restore("--gid", "" + last.gid(), "--archive", "a1");
       volume.assertWritten(last.time(), other.image());
-      assertThat(group.succeed("heal", "rotten").path("healed").asLong()).isEqualTo(1);
+      assertThat(group.succeed("repair", "start", "rotten").at("/heals/0/healed").asLong())
+          .isEqualTo(1);
       volume.assertWritten(last.time(), volume.restored(last));
     }
   }

@@ -107,7 +107,8 @@ class RemoteFilesIT {
     first.succeed(
         "volume", "add", "v", "--kind", "plain", "--device", disk.toString(), "--archive", "a1");
     first.succeed("backup", "full", "v");
-    first.succeed("operator", "add", "alice", "--to", directory.resolve("alice").toString());
+    first.succeed(
+        "group", "operator", "add", "alice", "--to", directory.resolve("alice").toString());
     operator = new LiveGroup(directory.resolve("alice"));
     api =
         URI.create(first.succeed("console").path("url").asText())
@@ -127,7 +128,7 @@ class RemoteFilesIT {
 
   private JsonNode token(String name, String... options) {
     return first.succeed(
-        Stream.concat(Stream.of("console", "token", "--name", name), Stream.of(options))
+        Stream.concat(Stream.of("group", "token", "add", "--name", name), Stream.of(options))
             .toArray(String[]::new));
   }
 
@@ -195,7 +196,7 @@ class RemoteFilesIT {
         "the download is logged",
         () ->
             first
-                .succeed("log")
+                .succeed("group", "log")
                 .valueStream()
                 .anyMatch(one ->
                     one.path("user").asText().startsWith("bob (pass")
@@ -237,7 +238,7 @@ class RemoteFilesIT {
               refusal(
                   dialer.dial("a1", address),
                   signed(token),
-                  () -> first.succeed("console", "revoke", token.at("/pass/id").asText())))
+                  () -> first.succeed("group", "token", "revoke", token.at("/pass/id").asText())))
           .contains("revoked");
     }
   }
@@ -283,8 +284,8 @@ class RemoteFilesIT {
           "the programs end",
           () -> programs.stream().allMatch(program -> program.info().command().isEmpty()));
     }
-    Await.until("the archive answers", () -> first.backstay("export", "v", "--list").exit() == 0);
-    assertThat(first.succeed("export", "v", "--list")).isEmpty();
+    Await.until("the archive answers", () -> first.backstay("export", "list", "v").exit() == 0);
+    assertThat(first.succeed("export", "list", "v")).isEmpty();
     assertThat(first.succeed("point", "list", "v").toString())
         .doesNotContain("download/", "export/");
     assertThat(temporaryDirectories()).isEmpty();

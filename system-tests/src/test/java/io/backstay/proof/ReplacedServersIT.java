@@ -40,8 +40,8 @@ class ReplacedServersIT {
     group =
         LiveGroup.launched(
             directory.resolve("group"), "--storages", "2", "--proxies", "2", "--archives", "2");
-    volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3, "--on", "s0");
-    group.succeed("volume", "standby", "add", "vol0", "--on", "s1");
+    volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3, "--server", "s0");
+    group.succeed("volume", "standby", "add", "vol0", "--server", "s1");
     volume.join("s1");
     group.succeed("backup", "full", "vol0");
   }
@@ -74,10 +74,10 @@ class ReplacedServersIT {
   void eachServerIsReplacedByANewOne() throws Exception {
     group.succeed("up", "--storages", "3", "--proxies", "3", "--archives", "4");
     String target = volume.show().path("storage").asText();
-    group.succeed("volume", "standby", "add", "vol0", "--on", "s2");
+    group.succeed("volume", "standby", "add", "vol0", "--server", "s2");
     volume.join("s2");
-    replaceAway("the target", target, "s2", "target", "set", "vol0", "s2", "--yes");
-    group.succeed("volume", "standby", "remove", "vol0", "--on", target);
+    replaceAway("the target", target, "s2", "volume", "standby", "promote", "vol0", "s2", "--yes");
+    group.succeed("volume", "standby", "remove", "vol0", "--server", target);
     group.succeed("server", "remove", target);
     String primary = volume.show().path("primary").asText();
     replaceAway("the primary archive", primary, "a2", "server", "drain", primary, "--to", "a2");

@@ -43,7 +43,7 @@ class ResetHostIT {
               "backstay down",
               "tar -C %s --sparse -cf /snapshot .".formatted(DIRECTORY),
               "backstay up",
-              "backstay volume add later --kind plain --device h2:/srv/disk.img --on s1 --archive a1",
+              "backstay volume add later --kind plain --device h2:/srv/disk.img --server s1 --archive a1",
               "backstay backup full later",
               "backstay down",
               RESET));

@@ -35,7 +35,7 @@ class SeveralHostsIT {
                       "head -c 32M /dev/urandom >disk.img",
                       "backstay volume add vol0 --kind plain --device $PWD/disk.img >&2",
                       "backstay backup full vol0 >&2",
-                      "backstay host invite h2 --label rack=r2"))
+                      "backstay host invite h2 --location rack=r2"))
               .strip();
       assertThat(hosts.succeed("h2", List.of("backstay join " + line)))
           .contains("h2 belongs to group", "archive a1 at h2:177", "worker w1 at h2:177");
@@ -61,7 +61,7 @@ class SeveralHostsIT {
       hosts.succeed("up", "h2");
       assertThat(hosts.succeed("h2", List.of("backstay up", "backstay status")))
           .contains("administered from host h1", "vol0");
-      hosts.succeed("h1", List.of("backstay primary set vol0 a1"));
+      hosts.succeed("h1", List.of("backstay replica promote vol0 a1"));
       String bytes = hosts.succeed("h1", List.of("sha256sum <disk.img"));
 
       String takeOver = "backstay kit restore --passphrase-file pass";

@@ -47,13 +47,13 @@ class SimulatedFailuresIT {
       awaitEnd(group, volume);
       simulate(group, "fail-disk", "s0", "--duration", "1h");
       volume.await("trouble", () -> volume.show().path("trouble").toString().contains("error"));
-      group.succeed("test", "end");
+      group.succeed("drill", "end");
       awaitEnd(group, volume);
       simulate(group, "partition", "s0", "p0", "--duration", "1h");
       volume.await(
           "a log that is not sent",
           () -> volume.show().path("trouble").toString().contains("no proxy"));
-      group.succeed("test", "end");
+      group.succeed("drill", "end");
       awaitEnd(group, volume);
 
       volume.end();
@@ -62,10 +62,10 @@ class SimulatedFailuresIT {
   }
 
   private static void simulate(LiveGroup group, String... failure) throws Exception {
-    List<String> line = new ArrayList<>(List.of("test"));
+    List<String> line = new ArrayList<>(List.of("drill"));
     line.addAll(List.of(failure));
     JsonNode answer = group.succeed(line.toArray(String[]::new));
-    assertThat(Schema.of("test").misfits(answer)).isEmpty();
+    assertThat(Schema.of("drill-list").misfits(answer)).isEmpty();
     assertThat(answer.path("simulated")).as("%s", answer).hasSize(1);
     assertThat(kinds(group)).contains("simulated-failure");
   }

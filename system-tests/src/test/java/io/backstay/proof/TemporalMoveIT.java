@@ -113,7 +113,7 @@ class TemporalMoveIT {
             .allSatisfy(
                 all -> assertThat(all.findValuesAsText("encoding")).containsOnly(ENCRYPTED));
         String alice = directory.resolve("alice").toString();
-        group.succeed("operator", "add", "alice", "--to", alice);
+        group.succeed("group", "operator", "add", "alice", "--to", alice);
         assertThat(group.succeed("--dir", alice, "run", "show", "full-backup/vol0").toString())
             .as("with the key that a new operator got")
             .contains("\"volume\":\"vol0\"");

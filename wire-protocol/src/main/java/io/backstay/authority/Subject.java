@@ -72,7 +72,7 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
       into.put(volume.substring(0, slash), Long.parseLong(volume.substring(slash + 1)));
     } catch (IndexOutOfBoundsException | NumberFormatException e) {
       throw new CertificateException(
-          "the certificate lists volume '%s', expected NAME/BORN: create a new certificate with 'backstay volume client'"
+          "the certificate lists volume '%s', expected NAME/BORN: create a new certificate with 'backstay volume certificate'"
               .formatted(volume),
           e);
     }

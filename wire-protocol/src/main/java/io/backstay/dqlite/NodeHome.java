@@ -269,7 +269,7 @@ public final class NodeHome {
                       : "all users can write to " + at)
               .next(
                   "copy all node directories to a location that only you can write to, then"
-                      + " run 'backstay raft recover' without --in-place"));
+                      + " run 'backstay dqlite recover' without --in-place"));
     }
   }
 

@@ -159,6 +159,6 @@ public record Pass(
             .next(
                 use == Use.LINK
                     ? "get a new link: backstay console"
-                    : "get a new token: backstay console token"));
+                    : "get a new token: backstay group token add"));
   }
 }

@@ -162,7 +162,7 @@ public record ProtectionRecord(
         Refusal.of(RefusalCode.WRONG_STATE, volume + " is retired")
             .found("it still has its restore points, but no source")
             .next(
-                "restore a point with 'backstay restore %1$s --to PATH', add the disk under another name, or delete the points with 'backstay volume clear %1$s'"
+                "restore a point with 'backstay restore %1$s --to PATH', add the disk under another name, or delete the points with 'backstay volume delete %1$s'"
                     .formatted(volume)));
   }
 

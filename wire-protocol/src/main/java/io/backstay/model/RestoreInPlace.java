@@ -48,7 +48,7 @@ public record RestoreInPlace(
             .attempted("restore %s in place".formatted(record.volume()))
             .found("storages: " + String.join(", ", record.storages()))
             .next(
-                "if %2$s has the correct data, run: backstay target set %1$s %2$s; otherwise, first run: backstay volume standby remove %1$s --on %2$s"
+                "if %2$s has the correct data, run: backstay volume standby promote %1$s %2$s; otherwise, first run: backstay volume standby remove %1$s --server %2$s"
                     .formatted(record.volume(), standby)));
   }
 

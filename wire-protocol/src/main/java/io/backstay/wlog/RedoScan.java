@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Reads a log from an lsid to its end. Used by a storage server after a crash, and by {@code
- * inspect log-device}.
+ * Reads a log from an lsid to its end. Used by a storage server after a crash, and by {@code tool
+ * inspect}.
  *
  * <p>The log ends where there is no valid header with exactly the expected lsid and this log's
  * salt: headers of an earlier lap have lower lsids, and those of an earlier session have a

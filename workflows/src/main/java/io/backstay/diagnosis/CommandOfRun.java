@@ -37,19 +37,19 @@ final class CommandOfRun {
           case ResizeWorkflow.Input input ->
               "volume resize %s --size %d".formatted(input.volume(), input.sizeBytes());
           case ChangeStandbyWorkflow.Input input ->
-              "volume standby %s %s --on %s%s"
+              "volume standby %s %s --server %s%s"
                   .formatted(
                       input.remove() ? "remove" : "add",
                       input.volume(),
                       input.storage(),
                       input.gone() ? " --gone" : "");
           case SwitchTargetWorkflow.Input input ->
-              "target set %s %s --yes".formatted(input.volume(), input.to());
+              "volume standby promote %s %s --yes".formatted(input.volume(), input.to());
           case ReplicateWorkflow.Input input ->
               "replicate %s --to %s%s"
                   .formatted(input.volume(), input.to(), option("--archive", input.archive()));
           case ChangePrimaryWorkflow.Input input ->
-              "primary set %s %s%s"
+              "replica promote %s %s%s"
                   .formatted(input.volume(), input.to(), input.acceptGap() ? " --accept-gap" : "");
           case SynchronizeWorkflow.Input input ->
               "synchronize %s --archive %s%s"
@@ -59,7 +59,7 @@ final class CommandOfRun {
           case FullBackupWorkflow.Input input ->
               "backup full " + input.volume() + option("--archive", input.archive());
           case HealWorkflow.Input input ->
-              "heal " + input.volume() + option("--archive", input.archive());
+              "repair start " + input.volume() + option("--archive", input.archive());
           case RestoreSourceWorkflow.Input input ->
               "restore %s --in-place%s"
                   .formatted(input.volume(), option("--archive", input.archive()));
@@ -70,7 +70,7 @@ final class CommandOfRun {
                       option("--to", input.to()),
                       option("--archive", input.archive()));
           case SetRetentionWorkflow.Input input ->
-              "retain set %s%s %s"
+              "retention set %s%s %s"
                   .formatted(
                       input.volume(),
                       option("--archive", input.archive()),
@@ -88,7 +88,7 @@ final class CommandOfRun {
   }
 
   private static String add(AddVolumeWorkflow.Input run) {
-    return "volume add %s --kind %s%s%s%s --on %s --archive %s"
+    return "volume add %s --kind %s%s%s%s --server %s --archive %s"
         .formatted(
             run.volume(),
             run.kind().word(),

@@ -16,7 +16,7 @@ import java.util.Optional;
  * How long an archive keeps the points of a volume, and which schedule removes expired points (rule
  * G4).
  *
- * @param policy the policy, written as {@code retain set} options; empty if all points are kept
+ * @param policy the policy, written as {@code retention set} options; empty if all points are kept
  * @param shared whether the policy was created with {@code policy add}
  * @param schedule empty if no schedule applies the policy
  * @param formerUntil until this time, the previous policy still protects its points (rule U13)
@@ -44,7 +44,7 @@ public record CopyRetention(
         policy.flatMap(_ -> facts.formerUntil()));
   }
 
-  /** The options of {@code retain set} for this policy. */
+  /** The options of {@code retention set} for this policy. */
   public static String options(RetentionPolicy policy) {
     List<String> options = new ArrayList<>();
     if (policy.last() > 0) options.add("--keep-last " + policy.last());

@@ -288,9 +288,9 @@ record Remedies(Evidence evidence, Site site) {
     Remedy remedy =
         Remedy.byHand(
             isHostThere
-                ? "to bring the VM back: backstay vm restore %1$s --in-place. If it has moved to another host: backstay vm add %1$s --on HOST. If it was removed on purpose, keep its points with: backstay vm exclude %1$s"
+                ? "to bring the VM back: backstay vm restore %1$s --in-place. If it has moved to another host: backstay vm add %1$s --host HOST. If it was removed on purpose, keep its points with: backstay vm remove %1$s"
                     .formatted(vm)
-                : "to start the VM on another host: backstay vm restore %s --on NEW_HOST --lost LOST_HOST --start"
+                : "to start the VM on another host: backstay vm restore %s --host NEW_HOST --lost LOST_HOST --start"
                     .formatted(vm));
     return remedy.losing(loss(from, ""));
   }

@@ -112,7 +112,7 @@ public sealed interface Step {
                   disk.archive(),
                   CommandOfRun.quoted(disk.path()));
       case StartRepair repair -> "backstay repair start --pool " + repair.archive();
-      case EndTest _ -> "backstay test end";
+      case EndTest _ -> "backstay drill end";
       case OnHost there -> there.overSsh();
       case ByHand _ -> "";
     };

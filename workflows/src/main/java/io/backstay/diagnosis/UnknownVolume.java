@@ -66,7 +66,7 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
             isServed
                 ? ""
                 : "no storage server has the volume. If it was cleared on purpose, adopt it"
-                    + " and clear it again"),
+                    + " and delete it again"),
         List.of(),
         List.of());
   }

@@ -349,7 +349,7 @@ public final class VolumeDiagnosis {
               server,
               trouble,
               Remedy.byHand(
-                  "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retain set %1$s --help"
+                  "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retention set %1$s --help"
                       .formatted(record.volume())));
       case EXPORT_FAILS ->
           told(Kind.EXPORT_FAILS, server, trouble, Remedy.byHand("close the export"));

@@ -73,7 +73,7 @@ record UndeletePlanner(ServerCalls calls) {
             .found(
                 "the volume was never cleared, was cleared more than 7 days ago, or was"
                     + " purged because the disk filled up")
-            .next("to list everything that can be undeleted: backstay undelete"));
+            .next("to list everything that can be undeleted: backstay volume list --deleted"));
   }
 
   /** The run waits, because the volume may be on one of these archives (rule K4). */

@@ -61,7 +61,7 @@ public record GroupServers(CatalogView view) {
                     RefusalCode.BAD_INPUT,
                     "there are several %s servers%s".formatted(role.word(), where))
                 .found(names(fitting))
-                .next("specify one of these servers with --on"));
+                .next("specify one of these servers with --server"));
   }
 
   /** The named host or, by default, the only host that runs a storage server or an archive. */

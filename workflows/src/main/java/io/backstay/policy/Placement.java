@@ -283,7 +283,7 @@ public final class Placement {
   private static RefusedException tooNear(int copies, List<ServerRecord> among, String label) {
     List<ServerRecord> nowhere =
         among.stream().filter(archive -> archive.place(label).isEmpty()).toList();
-    String set = "backstay server set %s --label " + label + "=NAME";
+    String set = "backstay server set %s --location " + label + "=NAME";
     String next =
         label.equals(ServerRecord.NODE)
             ? "add an archive on another host, or omit --spread"

@@ -67,7 +67,7 @@ public interface Plan {
         Refusal.of(RefusalCode.WRONG_STATE, "the volume was not fully added")
             .attempted(attempted)
             .found(server + " has no such volume")
-            .next("rerun the 'backstay volume add' command, or run 'backstay volume clear'"));
+            .next("rerun the 'backstay volume add' command, or run 'backstay volume delete'"));
   }
 
   static String bytes(long bytes) {

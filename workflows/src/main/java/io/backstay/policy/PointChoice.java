@@ -180,7 +180,7 @@ public final class PointChoice {
     String found = told.stream().map(PointChoice::words).collect(Collectors.joining(" or "));
     String look =
         told.stream()
-            .map(point -> "'backstay export %s --gid %d'".formatted(volume, point.gid()))
+            .map(point -> "'backstay export open %s --gid %d'".formatted(volume, point.gid()))
             .collect(Collectors.joining(" or "));
     return refused(
             "the state of %s at %s is uncertain: the storage server's clock was changed around that time"

@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 /**
  * Finds the schedule that applies the retention policy of a copy (rule G4).
  *
- * <p>{@code retain set} adds one <em>automatic</em> schedule per archive. That schedule lists no
+ * <p>{@code retention set} adds one <em>automatic</em> schedule per archive. That schedule lists no
  * volumes; each run asks the archive which copies are due. The schedule therefore needs no update
  * when policies or volumes change. A retention schedule that an operator added takes precedence for
  * its volumes.

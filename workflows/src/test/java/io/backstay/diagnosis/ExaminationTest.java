@@ -305,7 +305,7 @@ class ExaminationTest {
     nothingAt("a1");
     assertThat(found().get("ARCHIVE a0 LOST"))
         .isEqualTo(
-            "backstay volume add vol0 --kind logged --device /dev/x --on s0 --archive a0,a1 && backstay backup full vol0");
+            "backstay volume add vol0 --kind logged --device /dev/x --server s0 --archive a0,a1 && backstay backup full vol0");
   }
 
   @Test
@@ -370,7 +370,7 @@ class ExaminationTest {
     nothingAt("a1");
     assertThat(found().get("LOG s0 DAMAGED"))
         .isEqualTo(
-            "backstay volume add vol0 --kind logged --device /dev/x --on s0 --archive a0,a1 && backstay backup full vol0");
+            "backstay volume add vol0 --kind logged --device /dev/x --server s0 --archive a0,a1 && backstay backup full vol0");
   }
 
   @Test
@@ -381,7 +381,7 @@ class ExaminationTest {
         .isEqualTo(
             Map.of(
                 "LOG s0 LOST",
-                "backstay volume add vol0 --kind logged --device /dev/x --on s0 --archive a0,a1"));
+                "backstay volume add vol0 --kind logged --device /dev/x --server s0 --archive a0,a1"));
   }
 
   /** Rule P5. Otherwise zeroes would become the newest point. */
@@ -434,7 +434,7 @@ class ExaminationTest {
   void theOtherArchiveTakesOverIfThePrimaryNeverReturns() {
     heard.remove("a0");
     Problem.IfGone gone = diagnosis().ifGone(Set.of("a0"), "a0").orElseThrow();
-    assertThat(gone.remedy().command()).isEqualTo("backstay primary set vol0 a1");
+    assertThat(gone.remedy().command()).isEqualTo("backstay replica promote vol0 a1");
     assertThat(gone.remedy().loses()).isEmpty();
   }
 }

@@ -141,7 +141,7 @@ class ScheduledRetentionTest {
     Problem problem = findings(OF_OLDER_BUILD, known(AUTOMATIC)).getFirst();
     assertThat(problem.remedy().command())
         .isEqualTo(
-            "backstay retain set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
+            "backstay retention set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
     assertThat(problem.remedy().task()).isPresent();
     assertThat(problem.isOfCopy()).as("'recover run' leaves it alone").isFalse();
   }

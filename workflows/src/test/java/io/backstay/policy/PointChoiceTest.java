@@ -164,7 +164,7 @@ class PointChoiceTest {
             "gid 1 at 2026-11-21T08:00:00Z or gid 2 at 2026-11-21T09:03:20Z or gid 3 at 2026-11-21T09:05:00Z");
     assertThat(refused.next())
         .isEqualTo(
-            "use 'backstay export vol0 --gid 1' or 'backstay export vol0 --gid 2' or 'backstay export vol0 --gid 3' to check which point you want, then specify --gid instead of --at");
+            "use 'backstay export open vol0 --gid 1' or 'backstay export open vol0 --gid 2' or 'backstay export open vol0 --gid 3' to check which point you want, then specify --gid instead of --at");
     assertThat(PointChoice.choose("vol0", points, at(50, MAX_GAP)).point().gid()).isEqualTo(1);
     ChosenPoint later = PointChoice.choose("vol0", points, at(3855, MAX_GAP));
     assertThat(later.point().gid()).isEqualTo(5);

@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** The run of the schedule that {@code retain set} adds (rule G4). */
+/** The run of the schedule that {@code retention set} adds (rule G4). */
 class AutomaticRetentionIT {
   private static final TestGroup GROUP = TestGroup.start();
 

@@ -131,7 +131,7 @@ class DrainRunsIT {
         .contains("up --proxies");
     Map<String, String> atStorage = drain("s0", null).failed();
     assertThat(atStorage).containsOnlyKeys("vol0", "log0", "log1");
-    assertThat(atStorage.get("vol0")).contains("volume clear vol0");
+    assertThat(atStorage.get("vol0")).contains("volume delete vol0");
     assertThat(atStorage.get("log0")).contains("volume standby add log0");
   }
 
@@ -143,7 +143,7 @@ class DrainRunsIT {
         ChangeStandbyWorkflow.Result.class);
     assertThat(drain("s0", null).failed().get("log0"))
         .contains("s0 is a standby")
-        .contains("volume standby remove log0 --on s0");
+        .contains("volume standby remove log0 --server s0");
     assertThat(record("log0").storage()).isEqualTo("s1");
   }
 }

@@ -56,7 +56,7 @@ class SwitchTargetRunsIT {
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
     Refusal cleared = group.refused(new ClearVolumeWorkflow.Input("log0"));
-    assertThat(cleared.next()).contains("backstay volume standby remove log0 --on s1");
+    assertThat(cleared.next()).contains("backstay volume standby remove log0 --server s1");
     assertThat(group.completed(removal(null), ChangeStandbyWorkflow.Result.class).removed())
         .isTrue();
     assertThat(record("c0").standbys()).isEmpty();
@@ -104,7 +104,7 @@ class SwitchTargetRunsIT {
     group.servers.makeDifferent("s1");
     Refusal refusal = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(refusal.message()).isEqualTo("s0 and s1 have different data");
-    assertThat(refusal.next()).contains("backstay target set log0 s1 --yes");
+    assertThat(refusal.next()).contains("backstay volume standby promote log0 s1 --yes");
     assertThat(record("c0").standbys()).noneMatch(Standby::successor);
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }

@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "bucket",
     description =
-        "Keep a compressed, encrypted copy in an S3 bucket or a directory, optionally locked against deletion. A bucket's name works like an archive's in 'replicate', 'policy add --copy', 'point list', 'retain', 'verify' and 'drill restore'.",
+        "Keep a compressed, encrypted copy in an S3 bucket or a directory, optionally locked against deletion. A bucket's name works like an archive's in 'replicate', 'policy add --copy', 'point list', 'retention apply', 'verify' and 'drill restore'.",
     footer = {
       "  backstay bucket add cloud s3://backups/site1 --lock 30d",
       "  backstay replicate vol0 --to cloud",
@@ -89,7 +89,7 @@ public final class BucketCommands {
       footer = {
         "  backstay bucket add cloud s3://backups/site1 --region eu-central-1 --lock 30d",
         "  backstay bucket add ceph s3://backups --endpoint https://rgw.example.com",
-        "  backstay bucket add usb /media/usb/backstay --on a0"
+        "  backstay bucket add usb /media/usb/backstay --server a0"
       })
   static final class Add extends Change {
     @Parameters(index = "1", paramLabel = "URL", description = URL)
@@ -103,7 +103,7 @@ public final class BucketCommands {
     private String lock;
 
     @Option(
-        names = "--on",
+        names = "--server",
         split = ",",
         paramLabel = "SERVER",
         description =

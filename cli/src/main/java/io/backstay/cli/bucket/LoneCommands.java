@@ -345,7 +345,7 @@ final class LoneCommands {
   @Command(
       name = "delete",
       description =
-          "Delete all points of one series, such as the uploads of a cleared volume or of a lost archive. Backstay never does this by itself. Locked data cannot be deleted. Asks you to type the volume's name.",
+          "Delete all points of one series, such as the uploads of a deleted volume or of a lost archive. Backstay never does this by itself. Locked data cannot be deleted. Asks you to type the volume's name.",
       footer = "  backstay bucket delete s3://backups/site1 vol0 --series 3f2a9c01d4e5b678")
   static final class Delete extends Lone {
     @Parameters(index = "1", paramLabel = "VOLUME", description = "Name of the volume.")

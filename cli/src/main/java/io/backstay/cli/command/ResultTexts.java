@@ -90,7 +90,7 @@ public final class ResultTexts {
               "%s: point %d destroyed, %s freed"
                   .formatted(r.volume(), r.gid(), bytes(r.bytesFreed()));
           case DeletePointWorkflow.Result r ->
-              "%s: point %d deleted, recoverable until %s; to recover it: backstay undelete %1$s --gid %2$d"
+              "%s: point %d deleted, recoverable until %s; to recover it: backstay point undelete %1$s --gid %2$d"
                   .formatted(r.volume(), r.gid(), time(r.recoverableUntil()));
           case DrainWorkflow.Result r -> text(r);
           case ForEachVolumeWorkflow.Result r -> text(r);
@@ -189,7 +189,7 @@ public final class ResultTexts {
               "%s: %d points removed from %s, %d remaining"
                   .formatted(r.volume(), r.removed(), r.archive(), r.kept());
           case SetRetentionWorkflow.Result r ->
-              "%s: the new policy is set on %s; to see what it will remove: backstay retain %1$s --archive %2$s --dry-run"
+              "%s: the new policy is set on %s; to see what it will remove: backstay retention apply %1$s --archive %2$s --dry-run"
                   .formatted(r.volume(), r.archive());
           case SetVolumeWorkflow.Result r when r.changes().isEmpty() ->
               r.volume() + ": nothing changed; the volume already has these settings";
@@ -295,12 +295,12 @@ public final class ResultTexts {
         "%d points destroyed, %s freed".formatted(r.pointsDestroyed(), bytes(r.bytesFreed()));
     if (Names.isSetAside(r.volume()))
       return "%s: deleted, %s; the volume itself is unchanged".formatted(r.volume(), destroyed);
-    return "%s: cleared, %s%s"
+    return "%s: volume deleted, %s%s"
         .formatted(
             r.volume(),
             r.recoverableUntil() == null || r.pointsDestroyed() == 0
                 ? destroyed
-                : "%d points deleted, recoverable until %s; to recover them: backstay undelete %s"
+                : "%d points deleted, recoverable until %s; to recover them: backstay volume undelete %s"
                     .formatted(r.pointsDestroyed(), time(r.recoverableUntil()), r.volume()),
             r.data() == null ? "" : "; the volume's data is in " + r.data() + aboutData);
   }

@@ -42,7 +42,7 @@ public final class RetentionText {
     });
     if (!copies.isEmpty())
       lines.add(
-          "to change the retention, for example: backstay retain set %s --keep-within 2d --keep-daily 14 --keep-monthly 12"
+          "to change the retention, for example: backstay retention set %s --keep-within 2d --keep-daily 14 --keep-monthly 12"
               .formatted(copies.getFirst().volume()));
     return lines;
   }

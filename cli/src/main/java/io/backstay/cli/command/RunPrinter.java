@@ -58,6 +58,11 @@ public record RunPrinter(Shell shell) implements Follower {
     shell
         .output()
         .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
+    return exitCode(run);
+  }
+
+  /** A run can complete without achieving everything. */
+  public static int exitCode(Completed<?> run) {
     return switch (run.result()) {
       case RecoverGroupWorkflow.Result result when result.needsOperator() -> Failure.EXIT_FINDINGS;
       case VerifySourceWorkflow.Result result when !result.proven() -> Failure.EXIT_PARTIAL;

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntSupplier;
+import java.util.regex.Pattern;
 
 /**
  * A command issued by a person or a script. Commands that can change the group are logged, whether
@@ -24,31 +25,23 @@ import java.util.function.IntSupplier;
 public record TypedCommand(Shell shell, String line, List<String> arguments) {
   /** Commands that are read-only or that work on files outside the group. */
   private static final Set<String> QUESTIONS =
-      Set.of(
-          "status",
-          "check",
-          "doctor",
-          "log",
-          "inspect",
-          "convert",
-          "merge-wdiff",
-          "apply-wdiff",
-          "completion",
-          "manual",
-          "file",
-          "demo",
-          "drill");
+      Set.of("status", "check", "doctor", "log", "tool", "manual", "file", "demo");
+
+  /** Unlike simulated failures, these drills do not change the group. */
+  private static final Set<String> REHEARSALS = Set.of("run", "restore");
 
   /** Read-only subcommands, as in "volume list". */
   private static final Set<String> ASKING =
       Set.of("list", "status", "show", "plan", "wait", "report", "check", "inspect", "send");
 
   private static final Set<String> HARMLESS_OPTIONS =
-      Set.of("-h", "--help", "-V", "--version", "--dry-run", "--list");
+      Set.of("-h", "--help", "-V", "--version", "--dry-run");
 
   /** The global and hook options, whose values must not be mistaken for command words. */
   private static final Set<String> WITH_VALUE =
       Set.of("-o", "--output", "--dir", "--before-cut", "--after-cut");
+
+  private static final Pattern HOOK_OPTION = Pattern.compile("--(before|after)-cut");
 
   public int run(IntSupplier command) {
     if (!mayChange()) return command.getAsInt();
@@ -73,10 +66,11 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
 
   boolean mayChange() {
     List<String> words = words(arguments);
+    if (words.indexOf("group") == 0) words = words.subList(1, words.size());
     if (words.isEmpty() || arguments.stream().anyMatch(HARMLESS_OPTIONS::contains)) return false;
     String second = words.size() > 1 ? words.get(1) : "";
-    boolean listsDeleted = words.equals(List.of("undelete"));
-    return !QUESTIONS.contains(words.getFirst()) && !ASKING.contains(second) && !listsDeleted;
+    boolean isRehearsal = words.getFirst().equals("drill") && REHEARSALS.contains(second);
+    return !QUESTIONS.contains(words.getFirst()) && !ASKING.contains(second) && !isRehearsal;
   }
 
   private void log(Instant begun, int exit) {
@@ -102,7 +96,7 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
   /** Hides secrets: a webhook URL is often secret, and a hook may contain a password. */
   private String shown() {
     List<String> words = words(arguments);
-    if (words.size() > 1 && words.subList(0, 2).equals(List.of("volume", "hook")))
+    if (arguments.stream().anyMatch(argument -> HOOK_OPTION.matcher(argument).lookingAt()))
       return "backstay " + String.join(" ", words.subList(0, Math.min(3, words.size())));
     if (words.getFirst().equals("notify"))
       return "backstay " + String.join(" ", words.subList(0, Math.min(2, words.size())));

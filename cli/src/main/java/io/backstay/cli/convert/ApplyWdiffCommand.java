@@ -15,13 +15,13 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code apply-wdiff}. */
+/** {@code tool apply-wdiff}. */
 @Command(
     name = "apply-wdiff",
     description =
         "Write wdiff files to an existing image file or block device. All checksums are verified"
             + " before the first byte is written. If the command is interrupted, repeat it.",
-    footer = "  backstay apply-wdiff vol0.img monday.wdiff tuesday.wdiff")
+    footer = "  backstay tool apply-wdiff vol0.img monday.wdiff tuesday.wdiff")
 public final class ApplyWdiffCommand extends ShellCommand {
   @Parameters(
       index = "0",

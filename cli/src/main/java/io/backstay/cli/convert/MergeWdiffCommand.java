@@ -9,13 +9,13 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code merge-wdiff}. */
+/** {@code tool merge-wdiff}. */
 @Command(
     name = "merge-wdiff",
     description =
         "Merge several wdiff files into one. The newest data for each sector wins. An"
             + " existing file is never replaced. Unchanged data is not recompressed.",
-    footer = "  backstay merge-wdiff --to day.wdiff night.wdiff morning.wdiff evening.wdiff")
+    footer = "  backstay tool merge-wdiff --to day.wdiff night.wdiff morning.wdiff evening.wdiff")
 public final class MergeWdiffCommand extends ShellCommand {
   @Option(names = "--to", required = true, paramLabel = "OUT", description = "The new wdiff file.")
   private Path to;
@@ -23,7 +23,7 @@ public final class MergeWdiffCommand extends ShellCommand {
   @Parameters(arity = "1..*", paramLabel = "WDIFF", description = "The wdiff files, oldest first.")
   private List<Path> wdiffs;
 
-  @Mixin private WlogToWdiffCommand.Form form;
+  @Mixin private DiffFormatOptions form;
 
   @Override
   public Integer call() throws Exception {

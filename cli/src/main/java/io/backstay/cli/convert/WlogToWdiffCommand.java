@@ -1,102 +1,63 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Quantity;
-import io.backstay.model.Compression;
-import io.backstay.wdiff.DiffHeader.Format;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code convert wlog-to-wdiff}. */
+/** {@code tool wlog-to-wdiff}. */
 @Command(
-    name = "convert",
-    description = "Convert a file to another format. Does not require a group.",
-    footer = "  backstay convert wlog-to-wdiff vol0.wlog vol0.wdiff")
-public final class WlogToWdiffCommand {
-  private WlogToWdiffCommand() {}
+    name = "wlog-to-wdiff",
+    description =
+        "Convert a wlog, or several consecutive wlogs from the same session, to a wdiff."
+            + " The newest data for each sector wins. All checksums are verified. An existing"
+            + " file is never replaced.",
+    footer = {
+      "  backstay tool wlog-to-wdiff vol0.wlog vol0.wdiff --compression zstd:3",
+      "  walb-tool ... | backstay tool wlog-to-wdiff - vol0.wdiff --indexed"
+    })
+public final class WlogToWdiffCommand extends ShellCommand {
+  @Parameters(index = "0", paramLabel = "WLOG", description = "The wlog file, or - for stdin.")
+  private Path wlog;
 
-  public static CommandLine of(Shell shell) {
-    return new CommandLine(new WlogToWdiffCommand()).addSubcommand(new ToWdiff().in(shell));
-  }
+  @Parameters(index = "1", paramLabel = "WDIFF", description = "The new wdiff file.")
+  private Path wdiff;
 
-  static final class Form {
-    @Option(
-        names = "--indexed",
-        description =
-            "Write the indexed format that walb's proxies use. Default: the sorted" + " format.")
-    private boolean indexed;
+  @Mixin private DiffFormatOptions form;
 
-    @Option(
-        names = "--compression",
-        paramLabel = "C",
-        defaultValue = "snappy",
-        description =
-            "Compression: none, gzip, snappy, lzma, lz4 or zstd, with an optional level "
-                + "from 0 to 9, such as zstd:3. Default: ${DEFAULT-VALUE}.")
-    private String compression;
-
-    DiffForm form(Shell shell) {
-      return new DiffForm(
-          indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), shell.time());
+  @Override
+  public Integer call() throws Exception {
+    DiffForm wanted = form.form(shell);
+    boolean stdin = wlog.toString().equals("-");
+    if (!stdin) DiffFile.requireThere(wlog, "wlog");
+    try (ReadableByteChannel in =
+            stdin
+                ? Channels.newChannel(shell.in())
+                : FileChannel.open(wlog, StandardOpenOption.READ);
+        FileProgress progress = new FileProgress(shell)) {
+      long bytes = stdin ? 0 : Files.size(wlog);
+      WlogToWdiff.Made made =
+          WlogToWdiff.convert(wlog.toString(), in, bytes, wdiff, wanted, progress);
+      progress.close();
+      shell.output().object(made, () -> text(made));
+      return 0;
     }
   }
 
-  @Command(
-      name = "wlog-to-wdiff",
-      description =
-          "Convert a wlog, or several consecutive wlogs from the same session, to a wdiff."
-              + " The newest data for each sector wins. All checksums are verified. An existing"
-              + " file is never replaced.",
-      footer = {
-        "  backstay convert wlog-to-wdiff vol0.wlog vol0.wdiff --compression zstd:3",
-        "  walb-tool ... | backstay convert wlog-to-wdiff - vol0.wdiff --indexed"
-      })
-  static final class ToWdiff extends ShellCommand {
-    @Parameters(index = "0", paramLabel = "WLOG", description = "The wlog file, or - for stdin.")
-    private Path wlog;
-
-    @Parameters(index = "1", paramLabel = "WDIFF", description = "The new wdiff file.")
-    private Path wdiff;
-
-    @Mixin private Form form;
-
-    @Override
-    public Integer call() throws Exception {
-      DiffForm wanted = form.form(shell);
-      boolean stdin = wlog.toString().equals("-");
-      if (!stdin) DiffFile.requireThere(wlog, "wlog");
-      try (ReadableByteChannel in =
-              stdin
-                  ? Channels.newChannel(shell.in())
-                  : FileChannel.open(wlog, StandardOpenOption.READ);
-          FileProgress progress = new FileProgress(shell)) {
-        long bytes = stdin ? 0 : Files.size(wlog);
-        WlogToWdiff.Made made =
-            WlogToWdiff.convert(wlog.toString(), in, bytes, wdiff, wanted, progress);
-        progress.close();
-        shell.output().object(made, () -> text(made));
-        return 0;
-      }
-    }
-
-    private static String text(WlogToWdiff.Made made) {
-      return "%s: %s, %s, from %d records in %s of log"
-          .formatted(
-              made.file(),
-              Quantity.bytes(made.fileBytes()),
-              made.format(),
-              made.records(),
-              Quantity.bytes(made.wlogBytes()));
-    }
+  private static String text(WlogToWdiff.Made made) {
+    return "%s: %s, %s, from %d records in %s of log"
+        .formatted(
+            made.file(),
+            Quantity.bytes(made.fileBytes()),
+            made.format(),
+            made.records(),
+            Quantity.bytes(made.wlogBytes()));
   }
 }

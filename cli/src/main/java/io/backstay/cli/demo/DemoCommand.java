@@ -21,7 +21,7 @@ import picocli.CommandLine.Option;
             + " it. Every restore is compared byte for byte. The demo does not need root.",
     footer = {
       "  backstay demo",
-      "  backstay demo --keep --dir /srv/demo",
+      "  backstay demo --no-cleanup --dir /srv/demo",
       "  backstay demo --image debian.img"
     })
 public final class DemoCommand implements Callable<Integer> {
@@ -32,7 +32,7 @@ public final class DemoCommand implements Callable<Integer> {
   private final CommandRunner commands;
 
   @Option(
-      names = "--keep",
+      names = "--no-cleanup",
       description =
           "Leave the group running so that you can try more commands. Builds the Temporal server if necessary.")
   private boolean keep;

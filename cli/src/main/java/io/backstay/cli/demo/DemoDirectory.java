@@ -195,7 +195,9 @@ public final class DemoDirectory implements Closeable {
     }
   }
 
-  /** With {@code --keep}, even a failed demo's directory is kept, so that it can be examined. */
+  /**
+   * With {@code --no-cleanup}, even a failed demo's directory is kept, so that it can be examined.
+   */
   @Override
   public void close() throws IOException {
     interrupted.close();

@@ -69,6 +69,6 @@ record DemoGroup(ScratchGroup group, DemoDirectory place, Narration narration, G
         Refusal.of(RefusalCode.VERIFICATION_FAILED, message)
             .attempted("run the demo")
             .found(found)
-            .next("run it again with --keep, and report this as a bug"));
+            .next("run it again with --no-cleanup, and report this as a bug"));
   }
 }

@@ -89,7 +89,7 @@ final class Narration {
           result.uiUrl());
     else
       to.println(
-          "The demo's group has been removed. To keep it and look around: backstay demo --keep");
+          "The demo's group has been removed. To keep it and look around: backstay demo --no-cleanup");
     to.print(
         """
 

@@ -1,27 +1,21 @@
 package io.backstay.cli.doctor;
 
-import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Table;
 import io.backstay.client.connection.Failure;
-import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.recovery.RecoveryOutline;
-import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code recover plan | run | list | approve | refuse}. */
+/** {@code recover plan | run}. */
 @Command(
     name = "recover",
-    description = "Repair what 'backstay doctor' finds.",
+    description = "Repair what 'backstay doctor' finds. Asks before any step that loses data.",
     footer = {"  backstay recover plan", "  backstay recover run"})
 public final class RecoverCommands {
   private RecoverCommands() {}
@@ -29,10 +23,7 @@ public final class RecoverCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RecoverCommands())
         .addSubcommand(new Plan().in(shell))
-        .addSubcommand(new RunRecoveryCommand().in(shell))
-        .addSubcommand(new Open().in(shell))
-        .addSubcommand(new Approve().in(shell))
-        .addSubcommand(new Refuse().in(shell));
+        .addSubcommand(new RunRecoveryCommand().in(shell));
   }
 
   @Command(
@@ -71,74 +62,6 @@ public final class RecoverCommands {
       }
       lines.add("to run this plan: backstay recover run");
       return String.join("\n", lines);
-    }
-  }
-
-  @Command(
-      name = "list",
-      description = "Show the running recoveries and the approvals they are waiting for.",
-      footer = "  backstay recover list")
-  static final class Open extends ShellCommand {
-
-    @Override
-    public Integer call() throws Exception {
-      List<RecoveryClient.Recovery> open = shell.client().recoveries().list();
-      shell.output().list(open, () -> text(open));
-      return 0;
-    }
-
-    private static String text(List<RecoveryClient.Recovery> open) {
-      if (open.isEmpty()) return "no recovery is running";
-      Table table = new Table("volume", "started", "waits for you", "would lose");
-      for (RecoveryClient.Recovery one : open)
-        table.row(
-            one.volume(),
-            Quantity.time(one.started()),
-            one.finding().map(_ -> "backstay recover approve " + one.volume()).orElse(null),
-            one.loses().orElse(null));
-      return table.toString();
-    }
-  }
-
-  @Command(
-      name = "approve",
-      description =
-          "Accept the data loss that a recovery would cause, so that the recovery can"
-              + " continue. Shows what would be lost and asks you to type the volume's name.",
-      footer = "  backstay recover approve vol0")
-  static final class Approve extends VolumeCommand {
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
-
-    @Override
-    public Integer call() throws Exception {
-      RecoveryClient recoveries = shell.client().recoveries();
-      RecoverWorkflow.Question question = recoveries.asked(volume);
-      if (!yes) {
-        shell.output().say(question.finding());
-        new Confirmation(shell).ask(volume, question.loses());
-      }
-      print(
-          recoveries.approve(question),
-          _ -> "the recovery is resuming; to follow it: backstay run wait recover/" + volume);
-      return 0;
-    }
-  }
-
-  @Command(
-      name = "refuse",
-      description =
-          "Reject the data loss that a recovery would cause. This stops the" + " recovery.",
-      footer = "  backstay recover refuse vol0")
-  static final class Refuse extends VolumeCommand {
-
-    @Override
-    public Integer call() throws Exception {
-      RecoveryClient recoveries = shell.client().recoveries();
-      print(
-          recoveries.refuse(recoveries.asked(volume)),
-          _ -> "the recovery of %s is stopping; no data was lost".formatted(volume));
-      return 0;
     }
   }
 }

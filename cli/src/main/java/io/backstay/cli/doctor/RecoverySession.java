@@ -169,7 +169,7 @@ final class RecoverySession implements AutoCloseable {
     for (String name : waiting)
       shell
           .output()
-          .say("the recovery will wait for your approval: backstay recover approve " + name);
+          .say("the recovery will wait for your approval: backstay run approve recover/" + name);
   }
 
   /** One volume's missing point must not stop the recovery of the others. */

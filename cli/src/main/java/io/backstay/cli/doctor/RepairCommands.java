@@ -1,19 +1,29 @@
 package io.backstay.cli.doctor;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.connection.Partial;
+import io.backstay.client.recovery.HealSelector;
+import io.backstay.client.run.Completed;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.RepairStatus;
 import io.backstay.client.status.ServerPool;
+import io.backstay.diagnosis.Problem;
 import io.backstay.model.RefusedException;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
+import io.backstay.workflow.recovery.HealWorkflow;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -23,7 +33,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "repair",
     description =
-        "Restore redundancy: make new copies of the volumes of a lost archive, and rebuild the shards of lost disks. A repair deletes no data.",
+        "Restore redundancy: heal damaged data, make new copies of the volumes of a lost archive, and rebuild the shards of lost disks. A repair deletes no data.",
     footer = {"  backstay repair status", "  backstay repair start"})
 public final class RepairCommands {
   private RepairCommands() {}
@@ -50,47 +60,114 @@ public final class RepairCommands {
 
   @Command(
       name = "start",
-      description =
-          "Repair now. Each volume with a copy on an archive that does not answer gets one new copy elsewhere, whatever its policy says, and even if most archives do not answer. Each pool of disks rebuilds at full speed, without waiting for missing disks. Exit code 3: some volumes still lack a copy, or a pool refused.",
+      description = {
+        "Repair now. Each volume with a copy on an archive that does not answer gets one new copy elsewhere, whatever its policy says, and even if most archives do not answer. Each pool of disks rebuilds at full speed, without waiting for missing disks.",
+        "",
+        "Volumes that you name are healed first: damaged data is replaced from another archive,"
+            + " and all points are kept. If no damage is known and all archives answer, the"
+            + " primary copy is searched for damage.",
+        "",
+        "Exit codes: 3 some volumes still lack a copy, or a pool refused; 9 some data is still"
+            + " damaged."
+      },
       footer = {
         "  backstay repair start",
         "  backstay repair start vol0 vol1 --detach",
+        "  backstay repair start vol0 --archive a0 --from a1",
         "  backstay repair start --pool a0"
       })
   static final class Start extends ShellCommand {
     @Parameters(
         paramLabel = "VOLUME",
-        description = "Make new copies of these volumes only. Default: all volumes.")
+        description = "Repair only these volumes. Default: all volumes.")
     private List<String> volumes = List.of();
 
     @Option(
         names = "--pool",
         paramLabel = "ARCHIVE",
         description = "Only speed up the repair of this archive's pool; make no new copies.")
+    private String pool;
+
+    @Option(
+        names = "--archive",
+        paramLabel = "SERVER",
+        description = "Only heal this archive's copy of one volume.")
     private String archive;
+
+    @Option(
+        names = "--from",
+        paramLabel = "SERVER",
+        description =
+            "Only heal one volume, with data from this archive. Default: any other archive that"
+                + " stores the volume.")
+    private String from;
 
     @Option(names = "--detach", description = "Start the run and return immediately.")
     private boolean detach;
 
     @Override
     public Integer call() throws Exception {
+      if (archive != null || from != null) return healCopy();
+      return pool != null ? repairPool() : repairAll();
+    }
+
+    private int healCopy() throws RefusedException, IOException, InterruptedException {
+      if (volumes.size() != 1 || pool != null)
+        throw new IllegalArgumentException(
+            "--archive and --from need exactly one volume, and cannot be combined with --pool");
+      return run(
+          new HealWorkflow.Input(volumes.getFirst(), archive, from), RunPrinter.Stay.of(detach));
+    }
+
+    private int repairPool() throws RefusedException, IOException, InterruptedException {
+      if (!volumes.isEmpty())
+        throw new IllegalArgumentException("--pool repairs a whole pool: do not name volumes");
       PoolClient pools = shell.client().pools();
-      if (archive != null) {
-        if (!volumes.isEmpty())
-          throw new IllegalArgumentException("--pool repairs a whole pool: do not name volumes");
-        pools.repairNow(archive);
-        print(
-            new RepairStatus(
-                Optional.empty(), List.of(new ServerPool(archive, pools.facts(archive)))),
-            _ -> hurried(archive));
-        return 0;
-      }
+      pools.repairNow(pool);
+      print(
+          new RepairStatus(Optional.empty(), List.of(new ServerPool(pool, pools.facts(pool)))),
+          _ -> hurried(pool));
+      return 0;
+    }
+
+    private int repairAll() throws RefusedException, IOException, InterruptedException {
+      PoolClient pools = shell.client().pools();
       pools.requireOperator();
       var input = new NewCopiesWorkflow.Input(volumes, false);
-      boolean areAllHurried = true;
-      for (ServerPool pool : pools.all().value()) areAllHurried &= hurry(pools, pool.archive());
-      int exit = run(input, RunPrinter.Stay.of(detach));
-      return exit == 0 && !areAllHurried ? Failure.EXIT_PARTIAL : exit;
+      int exit = 0;
+      for (ServerPool each : pools.all().value())
+        if (!hurry(pools, each.archive())) exit = Failure.EXIT_PARTIAL;
+      List<HealWorkflow.Result> healed = new ArrayList<>();
+      for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
+      if (detach) return Math.max(exit, run(input, RunPrinter.Stay.DETACH));
+      var copies = new RunPrinter(shell).follow(shell.client().runs().start(input));
+      print(new Repaired(copies, healed), Repaired::text);
+      return Math.max(exit, RunPrinter.exitCode(copies));
+    }
+
+    private List<HealWorkflow.Input> selectHeals()
+        throws RefusedException, IOException, InterruptedException {
+      if (volumes.isEmpty()) return List.of();
+      List<Problem> problems = shell.client().status().diagnose(Optional.empty()).problems();
+      List<HealWorkflow.Input> heals = new ArrayList<>();
+      for (String volume : volumes)
+        heals.addAll(HealSelector.select(shell.client().volumes().record(volume), problems));
+      return heals;
+    }
+
+    /** Returns the exit code, because one failure must not prevent the other repairs. */
+    private int heal(HealWorkflow.Input input, Consumer<HealWorkflow.Result> results)
+        throws IOException, InterruptedException {
+      try {
+        var run = shell.client().runs().start(input);
+        if (detach) shell.note("to follow the healing: backstay run wait " + input.workflowId());
+        else results.accept(new RunPrinter(shell).follow(run).result());
+        return 0;
+      } catch (RefusedException e) {
+        Failure failure = Failure.of(e, input.summary());
+        shell.output().error(failure);
+        return failure.exit();
+      }
     }
 
     /** A pool that cannot repair itself must not prevent the new copies of its volumes. */
@@ -108,6 +185,20 @@ public final class RepairCommands {
     private static String hurried(String server) {
       return "the pool of %s rebuilds missing shards at full speed; to follow it: backstay repair status"
           .formatted(server);
+    }
+  }
+
+  /**
+   * The result of {@code repair start}.
+   *
+   * @param heals one entry for each copy that was searched for damage
+   */
+  record Repaired(
+      @JsonUnwrapped Completed<NewCopiesWorkflow.Result> copies, List<HealWorkflow.Result> heals) {
+    String text() {
+      return Stream.concat(heals.stream(), Stream.of(copies.result()))
+          .flatMap(result -> ResultTexts.of(result).stream())
+          .collect(Collectors.joining("\n"));
     }
   }
 }

@@ -26,13 +26,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code raft inspect | recover}: restores a dqlite or cowsql cluster from copies. */
+/** {@code dqlite inspect | recover}: restores a dqlite or cowsql cluster from copies. */
 @Command(
-    name = "raft",
+    name = "dqlite",
     description =
         "Recover a broken dqlite or cowsql cluster, such as that of LXD or MicroK8s. Works"
             + " without a Backstay group.",
-    footer = "  backstay raft inspect copies/*")
+    footer = "  backstay dqlite inspect copies/*")
 public final class DqliteCommands {
   private DqliteCommands() {}
 
@@ -48,7 +48,7 @@ public final class DqliteCommands {
           "Examine copies of the nodes' directories: show what they contain, which copy is"
               + " the newest, and which files are damaged. Changes nothing. Exit code 10: something"
               + " is damaged, or acknowledged changes may be missing.",
-      footer = "  backstay raft inspect copies/node1 copies/node2 copies/node3")
+      footer = "  backstay dqlite inspect copies/node1 copies/node2 copies/node3")
   static final class Inspect extends ShellCommand {
     @Parameters(
         paramLabel = "DIR",
@@ -75,9 +75,9 @@ public final class DqliteCommands {
               + " are lost. With --in-place, Backstay's storage servers on the cluster's hosts"
               + " replace the directories once you approve. The old directories are kept.",
       footer = {
-        "  backstay raft recover copies/* --to ready",
-        "  backstay raft recover copies/* --cluster cluster.yaml --to ready",
-        "  backstay raft recover --in-place lxd "
+        "  backstay dqlite recover copies/* --to ready",
+        "  backstay dqlite recover copies/* --cluster cluster.yaml --to ready",
+        "  backstay dqlite recover --in-place lxd "
             + "host1:/var/lib/lxd/database/global host2:/var/lib/lxd/database/global"
       })
   static final class Recover extends ShellCommand {

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code raft recover --in-place}: starts {@link RecoverRaftWorkflow}, and answers its approval
+ * {@code dqlite recover --in-place}: starts {@link RecoverRaftWorkflow}, and answers its approval
  * request. If the command is interrupted, run it again to resume.
  */
 public record InPlaceRecovery(Shell shell) {
@@ -38,7 +38,7 @@ public record InPlaceRecovery(Shell shell) {
       shell
           .output()
           .say(
-              "the recovery is waiting for your approval: backstay recover approve "
+              "the recovery is waiting for your approval: backstay run approve recover/"
                   + question.volume());
       return;
     }

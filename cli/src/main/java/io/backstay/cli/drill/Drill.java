@@ -132,8 +132,8 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
 
   private void failDisk(String archive, int index) throws IOException, RefusedException {
     String disk = disks().get(index);
-    say.accept("$ backstay test fail-disk %s %s".formatted(archive, disk));
-    group.succeed("test", "fail-disk", archive, disk, "--duration", "1h");
+    say.accept("$ backstay drill fail-disk %s %s".formatted(archive, disk));
+    group.succeed("drill", "fail-disk", archive, disk, "--duration", "1h");
   }
 
   /** Afterwards the client writes again; its changes wait on the proxy until the disks return. */
@@ -143,8 +143,8 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
     say.accept(archive + " restored every byte from its remaining four disks");
     volume.writer().client().start();
     volume.writer().client().awaitMore(WRITES);
-    say.accept("bringing the disks back: $ backstay test end");
-    group.succeed("test", "end");
+    say.accept("bringing the disks back: $ backstay drill end");
+    group.succeed("drill", "end");
     group.awaitFindings(
         "no missing disks",
         kinds ->

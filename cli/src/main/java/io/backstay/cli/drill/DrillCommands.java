@@ -7,6 +7,7 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.demo.DemoDirectory;
 import io.backstay.cli.harness.ScratchGroup;
+import io.backstay.cli.point.PointOptions;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Sizes;
@@ -15,7 +16,6 @@ import io.backstay.client.connection.Partial;
 import io.backstay.client.point.PointClient;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.Version;
-import io.backstay.model.RefusedException;
 import io.backstay.policy.DurationText;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.WhichPoint;
@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import picocli.CommandLine;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -38,221 +39,250 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code drill}: rehearses failures. */
+/** {@code drill run | restore | report}. Also registers the commands that simulate failures. */
 @Command(
     name = "drill",
     description = {
-      "Rehearse a failure: start a small separate group, kill a server and remove its files"
-          + " while a client writes, run 'backstay recover', and compare every byte. Your own group"
-          + " is not touched. Takes about two minutes.",
+      "Rehearse failures and restores.",
       "",
-      "KIND is archive-lost, proxy-lost, catalog-lost, temporal-lost, metadata-lost (the"
-          + " storage server has no record of the volume), volume-lost (the volume's data is lost), disks-lost (two of the six disks of a pool fail, and return later),"
-          + " 'all', or 'report' for the results of all drills.",
-      "",
-      "'leader-lost' starts three hosts on this machine, and kills the leader of their catalog. It"
-          + " runs about 15 processes, so 'all' does not include it.",
-      "",
-      "'restore' runs in your own group: the newest point of --volume is restored to a"
-          + " scratch file on the archive, read back and compared, and the file is deleted."
-          + " 'report' shows how long the restore took and how old the point was.",
-      "",
-      "'drill restore --vm' boots a copy of a virtual machine from its newest backup, without a network, waits for its guest agent, and removes the copy. Without an agent, it keeps a screenshot and exits with 3. 'vm list' shows the last result."
+      "fail-server, fail-disk and partition simulate failures in a running group, to see what your"
+          + " users, monitoring and administrators notice. A failure ends automatically after its"
+          + " duration. Only for groups that were created with 'backstay up --test'. Run the"
+          + " command on the server's host. As a SERVER, 'leader' stands for the catalog node"
+          + " that leads now."
     },
     footer = {
-      "  backstay drill archive-lost",
-      "  backstay drill all",
-      "  backstay drill leader-lost",
+      "  backstay drill run archive-lost",
       "  backstay drill restore --volume vol0",
-      "  backstay drill restore --vm web",
-      "  backstay drill report"
+      "  backstay drill fail-server leader --duration 5m"
     })
-public final class DrillCommands extends ShellCommand {
-  private static final String REPORT = "drills.jsonl";
+public final class DrillCommands {
+  private DrillCommands() {}
 
-  private final CommandRunner commands;
-  @Spec private CommandSpec spec;
-
-  @Parameters(paramLabel = "KIND", description = "The failure.")
-  private String kind;
-
-  @Option(names = "--volume", paramLabel = "NAME", description = "For 'restore': the volume.")
-  private String volume;
-
-  @Option(
-      names = "--archive",
-      paramLabel = "SERVER",
-      description = "For 'restore': use this archive or bucket instead of the primary archive.")
-  private String archive;
-
-  @ArgGroup(exclusive = false)
-  private Machine machine;
-
-  /** The options of 'restore --vm'. */
-  static final class Machine {
-    @Option(
-        names = "--vm",
-        required = true,
-        paramLabel = "VM",
-        description = "For 'restore': the virtual machine to boot.")
-    private String name;
-
-    @Option(
-        names = "--on",
-        paramLabel = "HOST",
-        description = "Boot the copy on this host. Default: the VM's own.")
-    private String host;
-
-    @Option(
-        names = "--to",
-        paramLabel = "DIR",
-        description = "Directory on that host for the copy's temporary files.")
-    private String directory;
-
-    @Option(
-        names = "--timeout",
-        paramLabel = "TIME",
-        description = "How long to wait for the guest. Default: 10m, or 1m without an agent.")
-    private String timeout;
+  public static CommandLine of(Shell shell, CommandRunner commands) {
+    CommandLine line =
+        new CommandLine(new DrillCommands())
+            .addSubcommand(new Run(commands).in(shell))
+            .addSubcommand(new Restore().in(shell))
+            .addSubcommand(new Report().in(shell));
+    SimulatedFailureCommands.addTo(line, shell);
+    return line;
   }
 
-  @Option(
-      names = "--size",
-      paramLabel = "SIZE",
-      defaultValue = "64M",
-      converter = Sizes.class,
-      description = "Size of the volume. Default: ${DEFAULT-VALUE}.")
-  private long sizeBytes;
+  @Command(
+      name = "run",
+      description = {
+        "Rehearse a failure in a small separate group. Kills a server and removes its files while"
+                + " a client writes, runs 'backstay recover run', and compares every byte. Your own"
+                + " group is not touched. Takes about two minutes.",
+            "",
+        "KIND is archive-lost, proxy-lost, catalog-lost, temporal-lost, metadata-lost (the"
+                + " storage server has no record of the volume), volume-lost (the volume's data is"
+                + " lost), disks-lost (two of the six disks of a pool fail, and return later), or 'all'.",
+            "",
+        "'leader-lost' starts three hosts on this machine, and kills the leader of their catalog."
+                + " It runs about 15 processes, so 'all' does not include it."
+      },
+      footer = {"  backstay drill run archive-lost", "  backstay drill run all"})
+  static final class Run extends ShellCommand {
+    private final CommandRunner commands;
 
-  @Option(names = "--keep", description = "Keep the group and its directory.")
-  private boolean keep;
+    @Spec private CommandSpec spec;
 
-  public DrillCommands(Shell shell, CommandRunner commands) {
-    this.shell = shell;
-    this.commands = commands;
+    @Parameters(paramLabel = "KIND", description = "The failure.")
+    private String kind;
+
+    @Option(
+        names = "--size",
+        paramLabel = "SIZE",
+        defaultValue = "64M",
+        converter = Sizes.class,
+        description = "Size of the volume. Default: ${DEFAULT-VALUE}.")
+    private long sizeBytes;
+
+    @Option(names = "--no-cleanup", description = "Keep the group and its directory.")
+    private boolean keep;
+
+    Run(CommandRunner commands) {
+      this.commands = commands;
+    }
+
+    @Override
+    public Integer call() throws Exception {
+      List<Drill.Result> results =
+          kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
+      shell.output().list(results, () -> text(results));
+      return 0;
+    }
+
+    private List<Drill.Result> rehearseLostFiles() throws Exception {
+      Optional<DrillKind> one = DrillKind.of(kind);
+      if (one.isEmpty() && !kind.equals("all"))
+        throw new ParameterException(
+            spec.commandLine(),
+            "'%s' is not one of %s, %s, all"
+                .formatted(kind, String.join(", ", DrillKind.words()), LeaderDrill.KIND));
+      List<Drill.Result> results = new ArrayList<>();
+      for (DrillKind each : one.map(List::of).orElse(List.of(DrillKind.values())))
+        try (DemoDirectory place = place()) {
+          Drill.Result result =
+              new Drill(group(place), sizeBytes, shell.output()::say).run(each, Version.software());
+          write(result);
+          results.add(result);
+        }
+      return results;
+    }
+
+    private Drill.Result rehearseLostLeader() throws Exception {
+      try (DemoDirectory place = place()) {
+        Drill.Result result =
+            new LeaderDrill(group(place), sizeBytes, shell.output()::say).run(Version.software());
+        write(result);
+        return result;
+      }
+    }
+
+    private ScratchGroup group(DemoDirectory place) {
+      return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.time());
+    }
+
+    private DemoDirectory place() throws Exception {
+      return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::say);
+    }
+
+    /** Records the result in the group's directory, if that directory exists. */
+    private void write(Drill.Result result) throws IOException {
+      if (!Files.isDirectory(reportFile(shell).getParent())) return;
+      Files.writeString(
+          reportFile(shell),
+          Cbor.json().writeValueAsString(result) + "\n",
+          StandardOpenOption.CREATE,
+          StandardOpenOption.APPEND);
+    }
   }
 
-  @Override
-  public Integer call() throws Exception {
-    if (kind.equals("report")) return answerReport();
-    boolean isRestore = kind.equals("restore");
-    if (machine != null && (!isRestore || volume != null || archive != null))
-      throw new ParameterException(
-          spec.commandLine(),
-          "--vm applies only to 'drill restore', without --volume and --archive");
-    if (machine != null)
-      return run(
-          shell
-              .client()
-              .machines()
-              .drill(
-                  machine.name,
-                  Optional.ofNullable(machine.host),
-                  machine.directory,
-                  machine.timeout));
-    if (isRestore && volume == null)
-      throw new ParameterException(
-          spec.commandLine(), "'drill restore' requires --volume NAME or --vm VM");
-    if (!isRestore && (volume != null || archive != null))
-      throw new ParameterException(
-          spec.commandLine(), "--volume and --archive apply only to 'drill restore'");
-    if (isRestore) {
+  @Command(
+      name = "restore",
+      description = {
+        "Rehearse a restore in your own group. The newest point of --volume is restored to a"
+            + " scratch file on the archive, read back and compared, and the file is deleted."
+            + " 'drill report' shows how long the restore took and how old the point was.",
+        "",
+        "--vm boots a copy of a virtual machine from its newest backup, without a network, waits"
+            + " for its guest agent, and removes the copy. Without an agent, it keeps a screenshot"
+            + " and exits with 3. 'vm list' shows the last result."
+      },
+      footer = {"  backstay drill restore --volume vol0", "  backstay drill restore --vm web"})
+  static final class Restore extends ShellCommand {
+    @Option(names = "--volume", paramLabel = "NAME", description = "The volume to restore.")
+    private String volume;
+
+    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
+    private String archive;
+
+    @ArgGroup(exclusive = false)
+    private Machine machine;
+
+    /** The options of 'drill restore --vm'. */
+    static final class Machine {
+      @Option(
+          names = "--vm",
+          required = true,
+          paramLabel = "VM",
+          description = "The virtual machine to boot.")
+      private String name;
+
+      @Option(
+          names = "--host",
+          paramLabel = "HOST",
+          description = "Boot the copy on this host. Default: the VM's own.")
+      private String host;
+
+      @Option(
+          names = "--to",
+          paramLabel = "DIR",
+          description = "Directory on that host for the copy's temporary files.")
+      private String directory;
+
+      @Option(
+          names = "--timeout",
+          paramLabel = "TIME",
+          description = "How long to wait for the guest. Default: 10m, or 1m without an agent.")
+      private String timeout;
+    }
+
+    @Override
+    public Integer call() throws Exception {
+      if (machine != null) {
+        if (volume != null || archive != null)
+          throw new IllegalArgumentException("--vm cannot be combined with --volume or --archive");
+        return run(
+            shell
+                .client()
+                .machines()
+                .drill(
+                    machine.name,
+                    Optional.ofNullable(machine.host),
+                    machine.directory,
+                    machine.timeout));
+      }
+      if (volume == null)
+        throw new IllegalArgumentException("'drill restore' requires --volume NAME or --vm VM");
       var input = new RestoreDrillWorkflow.Input(volume, archive);
       new DownloadNote(shell).before(volume, archive, WhichPoint.NEWEST);
       return run(input);
     }
-    List<Drill.Result> results =
-        kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
-    shell.output().list(results, () -> text(results));
-    return 0;
   }
 
-  private List<Drill.Result> rehearseLostFiles() throws Exception {
-    Optional<DrillKind> one = DrillKind.of(kind);
-    if (one.isEmpty() && !kind.equals("all"))
-      throw new ParameterException(
-          spec.commandLine(),
-          "'%s' is not one of %s, %s, all, restore, report"
-              .formatted(kind, String.join(", ", DrillKind.words()), LeaderDrill.KIND));
-    List<Drill.Result> results = new ArrayList<>();
-    for (DrillKind each : one.map(List::of).orElse(List.of(DrillKind.values())))
-      try (DemoDirectory place = place()) {
-        Drill.Result result =
-            new Drill(group(place), sizeBytes, shell.output()::say).run(each, Version.software());
-        write(result);
-        results.add(result);
-      }
-    return results;
-  }
+  @Command(
+      name = "report",
+      description = "Show the results of all drills.",
+      footer = "  backstay drill report")
+  static final class Report extends ShellCommand {
+    /**
+     * Restore drills are listed only while the group is running, because archives store the
+     * results.
+     */
+    @Override
+    public Integer call() throws Exception {
+      List<Drill.Result> failures = read();
+      LocalGroup group = shell.localGroup();
+      boolean isUp = Files.exists(shell.layout().groupFile()) && !group.isStopped(group.read());
+      Partial<List<PointClient.DrillResult>> answers =
+          isUp ? group.client().points().drills() : new Partial<>(List.of(), Map.of());
+      List<PointClient.DrillResult> restores = answers.value();
+      List<Object> all = new ArrayList<>(failures);
+      all.addAll(restores);
+      shell
+          .output()
+          .list(
+              all,
+              () ->
+                  Stream.of(
+                          failures.isEmpty() && !restores.isEmpty() ? "" : text(failures),
+                          restores.isEmpty() ? "" : table(restores))
+                      .filter(part -> !part.isEmpty())
+                      .collect(Collectors.joining("\n\n")));
+      return MissingAnswers.end(shell.output(), answers, "list the restore drills");
+    }
 
-  private Drill.Result rehearseLostLeader() throws Exception {
-    try (DemoDirectory place = place()) {
-      Drill.Result result =
-          new LeaderDrill(group(place), sizeBytes, shell.output()::say).run(Version.software());
-      write(result);
-      return result;
+    private List<Drill.Result> read() throws IOException {
+      if (!Files.exists(reportFile(shell))) return List.of();
+      List<Drill.Result> results = new ArrayList<>();
+      for (String line : Files.readAllLines(reportFile(shell)))
+        results.add(Cbor.json().readValue(line, new TypeReference<Drill.Result>() {}));
+      return results;
     }
   }
 
-  private ScratchGroup group(DemoDirectory place) {
-    return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.time());
-  }
-
-  /**
-   * Restore drills are listed only while the group is running, because archives store the results.
-   */
-  private int answerReport() throws IOException, InterruptedException, RefusedException {
-    List<Drill.Result> failures = read();
-    LocalGroup group = shell.localGroup();
-    boolean isUp = Files.exists(shell.layout().groupFile()) && !group.isStopped(group.read());
-    Partial<List<PointClient.DrillResult>> answers =
-        isUp ? group.client().points().drills() : new Partial<>(List.of(), Map.of());
-    List<PointClient.DrillResult> restores = answers.value();
-    List<Object> all = new ArrayList<>(failures);
-    all.addAll(restores);
-    shell
-        .output()
-        .list(
-            all,
-            () ->
-                Stream.of(
-                        failures.isEmpty() && !restores.isEmpty() ? "" : text(failures),
-                        restores.isEmpty() ? "" : table(restores))
-                    .filter(part -> !part.isEmpty())
-                    .collect(Collectors.joining("\n\n")));
-    return MissingAnswers.end(shell.output(), answers, "list the restore drills");
-  }
-
-  private DemoDirectory place() throws Exception {
-    return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::say);
-  }
-
-  private Path report() {
-    return shell.layout().directory().resolve(REPORT);
-  }
-
-  /** Records the result in the group's directory, if that directory exists. */
-  private void write(Drill.Result result) throws IOException {
-    if (!Files.isDirectory(report().getParent())) return;
-    Files.writeString(
-        report(),
-        Cbor.json().writeValueAsString(result) + "\n",
-        StandardOpenOption.CREATE,
-        StandardOpenOption.APPEND);
-  }
-
-  private List<Drill.Result> read() throws IOException {
-    if (!Files.exists(report())) return List.of();
-    List<Drill.Result> results = new ArrayList<>();
-    for (String line : Files.readAllLines(report()))
-      results.add(Cbor.json().readValue(line, new TypeReference<Drill.Result>() {}));
-    return results;
+  private static Path reportFile(Shell shell) {
+    return shell.layout().directory().resolve("drills.jsonl");
   }
 
   private static String text(List<Drill.Result> results) {
     if (results.isEmpty())
       return "no drills yet; to run one: backstay drill restore --volume NAME, or backstay"
-          + " drill all";
+          + " drill run all";
     Table table =
         new Table("failure", "time", "found after", "recovered after", "longest wait", "compared");
     for (Drill.Result one : results)

@@ -27,31 +27,15 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code test fail-server | fail-disk | partition | list | end} (rule P18). */
-@Command(
-    name = "test",
-    description = {
-      "Simulate failures in a running group, to see what your users, monitoring and"
-          + " administrators notice. A failure ends automatically after its duration. Only for"
-          + " groups that were created with 'backstay up --test'. Run the command on the server's"
-          + " host. As a SERVER, 'leader' stands for the catalog node that leads now.",
-      "",
-      "In Backstay's source directory, './backstay test' without arguments runs the test suite."
-    },
-    footer = {
-      "  backstay test fail-server a0 --duration 5m",
-      "  backstay test partition s0 p0 --duration 1m",
-      "  backstay test fail-server leader",
-      "  backstay test end"
-    })
-public final class SimulatedFailureCommands {
+/** {@code drill fail-server | fail-disk | partition | list | end} (rule P18). */
+final class SimulatedFailureCommands {
   private static final Duration DURATION_MAX = Duration.ofDays(1);
   private static final String LEADER = "leader";
 
   private SimulatedFailureCommands() {}
 
-  public static CommandLine of(Shell shell) {
-    return new CommandLine(new SimulatedFailureCommands())
+  static void addTo(CommandLine drill, Shell shell) {
+    drill
         .addSubcommand(new FailServer(shell))
         .addSubcommand(new FailDisk(shell))
         .addSubcommand(new Partition().in(shell))
@@ -59,7 +43,10 @@ public final class SimulatedFailureCommands {
         .addSubcommand(new End().in(shell));
   }
 
-  /** The active simulated failures, printed by every test command (docs/schemas/test.json). */
+  /**
+   * The active simulated failures, printed by each of these commands
+   * (docs/schemas/drill-list.json).
+   */
   record Simulated(List<SimulatedFailure> simulated) {
     static int answer(Shell shell) throws IOException {
       Simulated now = new Simulated(shell.layout().simulatedFailures().at(shell.time().now()));
@@ -178,7 +165,7 @@ public final class SimulatedFailureCommands {
         Refusal.of(RefusalCode.BAD_INPUT, "a partition requires two servers")
             .attempted("simulate a partition")
             .found(String.join(" ", servers))
-            .next("backstay test partition s0 p0"));
+            .next("backstay drill partition s0 p0"));
   }
 
   /** Waits long enough for the servers to notice the change. */
@@ -213,7 +200,7 @@ public final class SimulatedFailureCommands {
   @Command(
       name = "fail-server",
       description = "Kill a server, and restart it after the specified duration.",
-      footer = "  backstay test fail-server a0 --duration 5m")
+      footer = "  backstay drill fail-server a0 --duration 5m")
   static final class FailServer extends FailOne {
     FailServer(Shell shell) {
       super(shell, SimulatedFailure.Kind.SERVER);
@@ -225,8 +212,8 @@ public final class SimulatedFailureCommands {
       description =
           "Make all reads and writes in a server's directory, or on one disk of an archive's pool, fail with I/O errors. Data that was already written is kept.",
       footer = {
-        "  backstay test fail-disk a0 --duration 1m",
-        "  backstay test fail-disk a0 /mnt/d3 --duration 5m"
+        "  backstay drill fail-disk a0 --duration 1m",
+        "  backstay drill fail-disk a0 /mnt/d3 --duration 5m"
       })
   static final class FailDisk extends FailOne {
     @Parameters(
@@ -249,7 +236,7 @@ public final class SimulatedFailureCommands {
   @Command(
       name = "partition",
       description = "Close all connections between two servers, and block new ones.",
-      footer = "  backstay test partition s0 p0 --duration 1m")
+      footer = "  backstay drill partition s0 p0 --duration 1m")
   static final class Partition extends ShellCommand {
     @Parameters(arity = "2", paramLabel = "SERVER", description = "Names of the two servers.")
     private List<String> servers;
@@ -267,7 +254,7 @@ public final class SimulatedFailureCommands {
   @Command(
       name = "list",
       description = "Show which failures are currently being simulated.",
-      footer = "  backstay test list")
+      footer = "  backstay drill list")
   static final class ListFailures extends ShellCommand {
     @Override
     public Integer call() throws Exception {
@@ -279,7 +266,7 @@ public final class SimulatedFailureCommands {
   @Command(
       name = "end",
       description = "End all simulated failures now.",
-      footer = "  backstay test end")
+      footer = "  backstay drill end")
   static final class End extends ShellCommand {
     @Override
     public Integer call() throws Exception {

@@ -17,14 +17,14 @@ import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code log} (rule N7). */
+/** {@code group log} (rule N7). */
 @Command(
     name = "log",
     description =
         "Show who ran which command, when, on which host, and with what result. Covers all"
             + " hosts and every command that makes changes, even if it failed. The newest is last."
             + " For scheduled runs, see 'backstay run list'. Exit code 3: a host did not answer.",
-    footer = {"  backstay log", "  backstay log --last 100 -o json"})
+    footer = {"  backstay group log", "  backstay group log --last 100 -o json"})
 public final class LogCommand extends ShellCommand {
   @Option(
       names = "--last",

@@ -32,14 +32,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code operator add | list | remove} (rule N4). */
+/** {@code group operator add | list | remove} (rule N4). */
 @Command(
     name = "operator",
     description = "List, add or remove the operators of the group.",
     footer = {
-      "  backstay operator add alice --to /media/usb/alice",
-      "  backstay operator list",
-      "  backstay operator remove alice"
+      "  backstay group operator add alice --to /media/usb/alice",
+      "  backstay group operator list",
+      "  backstay group operator remove alice"
     })
 public final class OperatorCommands {
   private OperatorCommands() {}
@@ -72,7 +72,7 @@ public final class OperatorCommands {
         Refusal.of(RefusalCode.WRONG_STATE, "this command must be run on the catalog's host")
             .attempted(attempted)
             .next(
-                "run it there, for example: ssh %s backstay operator list"
+                "run it there, for example: ssh %s backstay group operator list"
                     .formatted(group.catalog().host())));
   }
 
@@ -94,7 +94,7 @@ public final class OperatorCommands {
               + " own host and pass it to --dir there. The keys are valid for a year; add the"
               + " operator again before they expire. Exit code 3: a server did not answer; that"
               + " server will pick up the change within an hour of coming back.",
-      footer = "  backstay operator add alice --to /media/usb/alice")
+      footer = "  backstay group operator add alice --to /media/usb/alice")
   static final class Add extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the operator.")
     private String name;
@@ -183,7 +183,7 @@ public final class OperatorCommands {
       description =
           "List the operators with the SHA-256 fingerprints of their public keys. The"
               + " operator named 'operator' belongs to the first host.",
-      footer = {"  backstay operator list", "  backstay operator list -o json"})
+      footer = {"  backstay group operator list", "  backstay group operator list -o json"})
   static final class ListAll extends ShellCommand {
     @Override
     public Integer call() throws Exception {
@@ -216,7 +216,7 @@ public final class OperatorCommands {
               + " signatures. Anything approved only by this operator must be approved again. Exit"
               + " code 3: a server did not answer; that server will pick up the change within an"
               + " hour of coming back.",
-      footer = "  backstay operator remove alice")
+      footer = "  backstay group operator remove alice")
   static final class Remove extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the operator.")
     private String name;
@@ -236,7 +236,7 @@ public final class OperatorCommands {
                         ? "this host's own operator cannot be removed"
                         : "there is no operator '%s'".formatted(name))
                 .attempted(attempted)
-                .next("backstay operator list"));
+                .next("backstay group operator list"));
       Removed removed = new Removed(name);
       return change(
           shell,

@@ -91,7 +91,7 @@ public final class UpCommand extends ShellCommand {
   @Mixin private PoolOptions pool;
 
   @Option(
-      names = "--label",
+      names = "--location",
       paramLabel = "LABEL=VALUE",
       description =
           "Location labels for the servers that this command creates, such as rack=r1."
@@ -111,7 +111,7 @@ public final class UpCommand extends ShellCommand {
   @Option(
       names = "--test",
       description =
-          "Create a group in which 'backstay test' may simulate failures. Applies only when"
+          "Create a group in which 'backstay drill' may simulate failures. Applies only when"
               + " the group is created.")
   private boolean test;
 

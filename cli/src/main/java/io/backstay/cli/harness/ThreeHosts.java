@@ -128,7 +128,7 @@ public final class ThreeHosts {
                     "'backstay catalog status' does not report the expected state")
                 .attempted("wait for %s in %s".formatted(expected, first.directory()))
                 .found(status.toString())
-                .next("run the command again with --keep, and report this as a bug"));
+                .next("run the command again with --no-cleanup, and report this as a bug"));
       time.sleep(ScratchGroup.ASK_EVERY);
     }
   }

@@ -134,7 +134,7 @@ public class WrittenVolume implements AutoCloseable {
         Refusal.of(RefusalCode.VERIFICATION_FAILED, message)
             .attempted("compare all copies with the data that was written")
             .found(found)
-            .next("run the command again with --keep, and report this as a bug"));
+            .next("run the command again with --no-cleanup, and report this as a bug"));
   }
 
   @Override

@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
             + " whose hardware was replaced.",
     footer = {
       "  backstay host invite h2",
-      "  backstay host invite h2 --archives 1 --label rack=r2 --address 10.0.0.2"
+      "  backstay host invite h2 --archives 1 --location rack=r2 --address 10.0.0.2"
     })
 public final class InviteHostCommand extends ShellCommand {
 
@@ -92,7 +92,7 @@ public final class InviteHostCommand extends ShellCommand {
   private int gateways;
 
   @Option(
-      names = "--label",
+      names = "--location",
       paramLabel = "LABEL=VALUE",
       description = "Location of the host, such as rack=r2.")
   private Map<String, String> labels = Map.of();

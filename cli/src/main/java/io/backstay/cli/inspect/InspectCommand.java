@@ -1,6 +1,5 @@
 package io.backstay.cli.inspect;
 
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.convert.DiffFile;
 import io.backstay.client.connection.Failure;
@@ -15,24 +14,92 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code inspect wlog | wdiff | log-device}: shows the content of a file and its errors. */
+/** {@code tool inspect}: shows the content of a file and its errors. */
 @Command(
     name = "inspect",
-    description = "Examine a file or device in a Backstay or walb format. Changes nothing.",
-    footer = "  backstay inspect log-device /srv/vol0.log")
-public final class InspectCommand {
-  private InspectCommand() {}
+    description = {
+      "Check a wlog, a wdiff or a volume's log device, of Backstay or walb. Reads all data and"
+          + " verifies all checksums. Changes nothing. A file may contain several consecutive"
+          + " wlogs. If a volume is in use, the newest entry on its log device may appear torn.",
+      "",
+      "Exit codes: 10 if the file is damaged, 1 if it is in another format."
+    },
+    footer = {
+      "  backstay tool inspect /srv/vol0.log",
+      "  backstay tool inspect vol0.wdiff --records -o jsonl"
+    })
+public final class InspectCommand extends ShellCommand {
+  private static final int S_IFMT = 0xf000;
+  private static final int S_IFIFO = 0x1000;
 
-  public static CommandLine of(Shell shell) {
-    return new CommandLine(new InspectCommand())
-        .addSubcommand(new Wlog().in(shell))
-        .addSubcommand(new Wdiff().in(shell))
-        .addSubcommand(new LogDevice().in(shell));
+  @Parameters(paramLabel = "FILE", description = "The file or device, or - for a wlog on stdin.")
+  private Path file;
+
+  @Option(
+      names = "--format",
+      paramLabel = "FORMAT",
+      description = "wlog, wdiff or log-device. Default: detected from the file's header.")
+  private FileFormat format;
+
+  @Option(names = "--records", description = "Show each record.")
+  private boolean records;
+
+  @Override
+  public Integer call() throws Exception {
+    long findings =
+        switch (format != null ? format : detectFormat()) {
+          case WLOG -> inspectWlog();
+          case WDIFF -> inspectWdiff();
+          case LOG_DEVICE -> inspectLogDevice();
+        };
+    return findings == 0 ? 0 : Failure.EXIT_FINDINGS;
+  }
+
+  /** A pipe can be read only once, and only a wlog can be inspected in a single pass. */
+  private FileFormat detectFormat() throws IOException, RefusedException {
+    if (isStdin() || isPipe()) return FileFormat.WLOG;
+    try (FileChannel channel = open(file)) {
+      return FileFormat.detect(channel);
+    }
+  }
+
+  private boolean isStdin() {
+    return file.toString().equals("-");
+  }
+
+  private boolean isPipe() throws IOException {
+    return Files.exists(file) && ((int) Files.getAttribute(file, "unix:mode") & S_IFMT) == S_IFIFO;
+  }
+
+  private long inspectWlog() throws IOException, RefusedException {
+    InspectOutput output = new InspectOutput(shell, records, "packs");
+    try (ReadableByteChannel in = isStdin() ? Channels.newChannel(shell.in()) : open(file)) {
+      var report = WlogInspection.of(file.toString(), in, output::show);
+      output.end(report, () -> InspectText.of(report));
+      return report.findingsCount();
+    }
+  }
+
+  private long inspectWdiff() throws IOException, RefusedException {
+    InspectOutput output = new InspectOutput(shell, records, "records");
+    try (DiffSource in = DiffFile.open(file)) {
+      var report = WdiffInspection.of(file.toString(), in, output::show);
+      output.end(report, () -> InspectText.of(report));
+      return report.findingsCount();
+    }
+  }
+
+  private long inspectLogDevice() throws IOException, RefusedException {
+    InspectOutput output = new InspectOutput(shell, records, "packs");
+    try (FileChannel in = open(file)) {
+      var report = LogDeviceInspection.of(file.toString(), in, output::show);
+      output.end(report, () -> InspectText.of(report));
+      return report.findingsCount();
+    }
   }
 
   private static FileChannel open(Path file) throws IOException, RefusedException {
@@ -41,91 +108,5 @@ public final class InspectCommand {
         Refusal.of(RefusalCode.NOT_FOUND, "the file does not exist")
             .found("nothing at " + file.toAbsolutePath())
             .next("specify the path of an existing file or block device"));
-  }
-
-  private static int exit(long findings) {
-    return findings == 0 ? 0 : Failure.EXIT_FINDINGS;
-  }
-
-  @Command(
-      name = "wlog",
-      description =
-          "Check a wlog, or several consecutive wlogs: read the data and verify all"
-              + " checksums. Exit codes: 10 if the file is damaged, 1 if it is not a wlog.",
-      footer = {
-        "  backstay inspect wlog vol0.wlog",
-        "  backstay inspect wlog vol0.wlog --records -o jsonl"
-      })
-  static final class Wlog extends ShellCommand {
-    @Parameters(paramLabel = "FILE", description = "The wlog file, or - for stdin.")
-    private Path file;
-
-    @Option(names = "--records", description = "Show each pack with its records.")
-    private boolean records;
-
-    @Override
-    public Integer call() throws Exception {
-      InspectOutput inspected = new InspectOutput(shell, records, "packs");
-      try (ReadableByteChannel in =
-          file.toString().equals("-") ? Channels.newChannel(shell.in()) : open(file)) {
-        WlogInspection.Report report = WlogInspection.of(file.toString(), in, inspected::show);
-        inspected.end(report, () -> InspectText.of(report));
-        return exit(report.findingsCount());
-      }
-    }
-  }
-
-  @Command(
-      name = "log-device",
-      description =
-          "Check a volume's log device: the super sectors, and the log from the oldest entry"
-              + " to the end. Exit codes: 10 if the device is damaged, 1 if it is not a log device."
-              + " If the volume is in use, the newest entry may appear torn.",
-      footer = "  backstay inspect log-device /srv/vol0.log --records")
-  static final class LogDevice extends ShellCommand {
-    @Parameters(paramLabel = "FILE", description = "The log device.")
-    private Path file;
-
-    @Option(names = "--records", description = "Show each pack with its records.")
-    private boolean records;
-
-    @Override
-    public Integer call() throws Exception {
-      InspectOutput inspected = new InspectOutput(shell, records, "packs");
-      try (FileChannel device = open(file)) {
-        LogDeviceInspection.Report report =
-            LogDeviceInspection.of(file.toString(), device, inspected::show);
-        inspected.end(report, () -> InspectText.of(report));
-        return exit(report.findingsCount());
-      }
-    }
-  }
-
-  @Command(
-      name = "wdiff",
-      description =
-          "Check a wdiff, sorted or indexed: verify all checksums and decompress all data."
-              + " Exit codes: 10 if the file is damaged, 1 if it is not a wdiff.",
-      footer = {
-        "  backstay inspect wdiff 20231114221320-M--10-11.wdiff",
-        "  backstay inspect wdiff vol0.wdiff --records -o jsonl"
-      })
-  static final class Wdiff extends ShellCommand {
-    @Parameters(paramLabel = "FILE", description = "The wdiff.")
-    private Path file;
-
-    @Option(names = "--records", description = "Show each record.")
-    private boolean records;
-
-    @Override
-    public Integer call() throws Exception {
-      InspectOutput inspected = new InspectOutput(shell, records, "records");
-      try (DiffSource source = DiffFile.open(file)) {
-        WdiffInspection.Report report =
-            WdiffInspection.of(file.toString(), source, inspected::show);
-        inspected.end(report, () -> InspectText.of(report));
-        return exit(report.findingsCount());
-      }
-    }
   }
 }

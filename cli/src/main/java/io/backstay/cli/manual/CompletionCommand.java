@@ -7,13 +7,13 @@ import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** {@code completion}: prints a shell completion script for commands and options. */
+/** {@code tool completion}: prints a shell completion script for commands and options. */
 @Command(
     name = "completion",
     description = "Print a completion script for bash and zsh.",
     footer = {
-      "  source <(backstay completion)                                in this shell",
-      "  backstay completion > /etc/bash_completion.d/backstay        for everybody"
+      "  source <(backstay tool completion)                                in this shell",
+      "  backstay tool completion > /etc/bash_completion.d/backstay        for everybody"
     })
 public final class CompletionCommand implements Callable<Integer> {
   private final Shell shell;

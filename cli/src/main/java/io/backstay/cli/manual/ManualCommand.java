@@ -12,9 +12,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code manual}: writes a manual page for each command. */
+/** {@code manual}: writes a manual page for each command. The package build calls it. */
 @Command(
     name = "manual",
+    hidden = true,
     description =
         "Write manual pages for 'man': one page per command, such as backstay-volume-add.1.",
     footer = {"  backstay manual --to /usr/local/share/man/man1", "  man backstay-restore"})

@@ -15,20 +15,25 @@ import picocli.CommandLine.Option;
         "Remove a logged volume's points between two specified points. Snapshots and points"
             + " in use are kept. Asks you to type the volume's name.",
     footer = {
-      "  backstay merge vol0 --from 7 --to 900 --dry-run",
-      "  backstay merge vol0 --from 7 --to 900"
+      "  backstay merge vol0 --between 7 900 --dry-run",
+      "  backstay merge vol0 --between 7 900"
     })
 public final class MergeCommand extends VolumeCommand {
-  @Option(names = "--from", required = true, paramLabel = "G", description = "The first point.")
-  private long fromGid;
-
-  @Option(names = "--to", required = true, paramLabel = "G", description = "The last point.")
-  private long toGid;
+  @Option(
+      names = "--between",
+      required = true,
+      arity = "2",
+      paramLabel = "G",
+      description = "The first and the last point. Both are kept.")
+  private long[] gids;
 
   @Mixin private RemovalOptions options;
 
   @Override
   public Integer call() throws Exception {
+    if (gids.length != 2) throw new IllegalArgumentException("specify --between only once");
+    long fromGid = gids[0];
+    long toGid = gids[1];
     var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive);
     Work work = new Work.Merge(fromGid, toGid, Optional.empty());
     return options.run(shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));

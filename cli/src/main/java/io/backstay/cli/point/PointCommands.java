@@ -18,10 +18,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code point list | delete}. */
+/** {@code point list | delete | undelete}. */
 @Command(
     name = "point",
-    description = "List and delete restorable points.",
+    description = "List, delete and undelete restorable points.",
     footer = "  backstay point list vol0")
 public final class PointCommands {
   private PointCommands() {}
@@ -29,7 +29,8 @@ public final class PointCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new PointCommands())
         .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Delete().in(shell));
+        .addSubcommand(new Delete().in(shell))
+        .addSubcommand(new Undelete().in(shell));
   }
 
   public static String table(List<Point> points) {
@@ -115,7 +116,7 @@ public final class PointCommands {
     private static String also(String archive, List<String> aside) {
       return aside.stream()
           .map(name ->
-              "quarantined copy with diverged data; to list its points: backstay point list %1$s --archive %2$s (to delete it: backstay volume clear %1$s)"
+              "quarantined copy with diverged data; to list its points: backstay point list %1$s --archive %2$s (to delete it: backstay volume delete %1$s)"
                   .formatted(name, archive))
           .collect(Collectors.joining("\n"));
     }
@@ -125,7 +126,7 @@ public final class PointCommands {
       name = "delete",
       description =
           "Delete one point. The newest point and points in use cannot be deleted. For 7"
-              + " days, 'backstay undelete' can recover the deleted point. Asks you to type the"
+              + " days, 'backstay point undelete' can recover the deleted point. Asks you to type the"
               + " volume's name.",
       footer = "  backstay point delete vol0 --gid 3")
   public static final class Delete extends VolumeCommand {
@@ -146,6 +147,29 @@ public final class PointCommands {
       if (!yes)
         new Confirmation(shell).ask(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
+    }
+  }
+
+  @Command(
+      name = "undelete",
+      description =
+          "Recover a deleted point. This is possible for 7 days, unless the archive's disk fills"
+              + " up first.",
+      footer = {"  backstay volume list --deleted", "  backstay point undelete vol0 --gid 3"})
+  static final class Undelete extends VolumeCommand {
+    @Option(
+        names = "--gid",
+        required = true,
+        paramLabel = "G",
+        description = "Generation id of the point.")
+    private long gid;
+
+    @Override
+    public Integer call() throws Exception {
+      print(
+          shell.client().points().undelete(volume, gid),
+          result -> "%s: point %d was recovered on %s".formatted(volume, gid, result.archive()));
+      return 0;
     }
   }
 }

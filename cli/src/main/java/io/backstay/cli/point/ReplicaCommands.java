@@ -12,31 +12,31 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code primary set}. */
+/** {@code replica promote}. */
 @Command(
-    name = "primary",
+    name = "replica",
     description =
         "Choose the primary archive of a volume. Restores and backups use that archive by default.",
-    footer = "  backstay primary set vol1 a1")
+    footer = "  backstay replica promote vol1 a1")
 public final class ReplicaCommands {
   private ReplicaCommands() {}
 
   public static CommandLine of(Shell shell) {
-    return new CommandLine(new ReplicaCommands()).addSubcommand(new Set().in(shell));
+    return new CommandLine(new ReplicaCommands()).addSubcommand(new Promote().in(shell));
   }
 
   @Command(
-      name = "set",
+      name = "promote",
       description =
           "Make another archive the primary, even if the current primary is down. Clients and"
               + " servers continue without a restart. The new primary must have an up-to-date copy"
               + " of the volume: see 'backstay synchronize' and 'backstay replicate'.",
       footer = {
-        "  backstay primary set vol1 a1",
-        "  backstay primary set --all a1                 each volume that has a copy there",
-        "  backstay primary set vol1 a1 --accept-gap     a1 lacks the newest points"
+        "  backstay replica promote vol1 a1",
+        "  backstay replica promote --all a1                 each volume that has a copy there",
+        "  backstay replica promote vol1 a1 --accept-gap     a1 lacks the newest points"
       })
-  public static final class Set extends ShellCommand {
+  public static final class Promote extends ShellCommand {
     @Parameters(
         arity = "1..2",
         paramLabel = "NAME ARCHIVE",
@@ -63,8 +63,8 @@ public final class ReplicaCommands {
     public Integer call() throws Exception {
       if (names.size() != (all ? 1 : 2))
         throw new IllegalArgumentException(
-            "specify a volume and an archive (backstay primary set vol1 a1), or --all and an"
-                + " archive (backstay primary set --all a1)");
+            "specify a volume and an archive (backstay replica promote vol1 a1), or --all and an"
+                + " archive (backstay replica promote --all a1)");
       String archive = names.getLast();
       if (!all) return run(new ChangePrimaryWorkflow.Input(names.getFirst(), archive, acceptGap));
       var input =

@@ -17,7 +17,7 @@ import picocli.CommandLine.Option;
     footer = {
       "  backstay replicate vol0 --to a1",
       "  backstay replicate vol0 --to a1 --rate-limit 20MiB/s --detach",
-      "  backstay replicate vol0 --to a1 --from newest",
+      "  backstay replicate vol0 --to a1 --start-at newest",
       "  backstay replicate vol0 --to a1 --merge",
       "  backstay replicate vol0 --to a1 --seed n1:/mnt/disk/vol0.img",
       "  backstay replicate vol0 --to cloud",
@@ -32,12 +32,12 @@ public final class ReplicateCommand extends VolumeCommand {
   private String to;
 
   @Option(
-      names = "--from",
+      names = "--start-at",
       paramLabel = "newest",
       description =
           "With 'newest', copy only the newest point if the destination archive has no point"
               + " to continue from.")
-  private String from;
+  private String startAt;
 
   @Option(
       names = "--seed",
@@ -61,13 +61,16 @@ public final class ReplicateCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
+    if (startAt != null && !startAt.equals("newest"))
+      throw new IllegalArgumentException(
+          "--start-at must be 'newest', not '%s'".formatted(startAt));
     var input =
         new ReplicateWorkflow.Input(
             volume,
             to,
             options.archive,
             options.rateLimit,
-            from,
+            startAt,
             seed,
             merge ? true : null,
             point.isGiven() ? point.which(shell) : null);

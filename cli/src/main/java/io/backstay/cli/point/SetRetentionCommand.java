@@ -18,7 +18,9 @@ import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code retain set NAME}: stores a policy and makes sure that a schedule applies it (rule G4). */
+/**
+ * {@code retention set NAME}: stores a policy and makes sure that a schedule applies it (rule G4).
+ */
 @Command(
     name = "set",
     description = {
@@ -30,10 +32,10 @@ import picocli.CommandLine.Option;
           + " policy replaces another one, points kept by the old policy remain for 7 more days."
     },
     footer = {
-      "  backstay retain set vol0 --keep-within 2d --keep-hourly 48 --keep-daily 14"
+      "  backstay retention set vol0 --keep-within 2d --keep-hourly 48 --keep-daily 14"
           + " --keep-monthly 12",
-      "  backstay retain set vol0 --keep-daily 14 --lock 30d --dry-run",
-      "  backstay retain set vol0 --keep-all"
+      "  backstay retention set vol0 --keep-daily 14 --lock 30d --dry-run",
+      "  backstay retention set vol0 --keep-all"
     })
 public final class SetRetentionCommand extends VolumeCommand {
   @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
@@ -178,12 +180,12 @@ public final class SetRetentionCommand extends VolumeCommand {
           .ifPresent(at ->
               lines.add("  the first run is at %s; the schedule then runs daily".formatted(at)));
     lines.add(
-        "  to see which points the next run removes: backstay retain %s --archive %s --dry-run"
+        "  to see which points the next run removes: backstay retention apply %s --archive %s --dry-run"
             .formatted(volume, archive));
     String options = outcome.retention().flatMap(CopyRetention::policy).orElse("--help");
     for (String other : outcome.withoutPolicy())
       lines.add(
-          "  the copy on %2$s has no policy and keeps all points; to set the same policy there: backstay retain set %1$s --archive %2$s %3$s"
+          "  the copy on %2$s has no policy and keeps all points; to set the same policy there: backstay retention set %1$s --archive %2$s %3$s"
               .formatted(volume, other, options));
     return lines;
   }

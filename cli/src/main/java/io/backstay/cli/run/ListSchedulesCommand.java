@@ -48,7 +48,7 @@ final class ListSchedulesCommand extends ShellCommand {
     StringBuilder words = new StringBuilder(row.run());
     if (row.with().containsKey("to")) words.append(" to ").append(row.with().get("to"));
     if (row.with().containsKey("archive")) words.append(" at ").append(row.with().get("archive"));
-    if (row.with().containsKey(RetentionSchedules.AUTOMATIC)) words.append(", by 'retain set'");
+    if (row.with().containsKey(RetentionSchedules.AUTOMATIC)) words.append(", by 'retention set'");
     if (row.with().containsKey("rateLimit"))
       words.append(" at ").append(row.with().get("rateLimit"));
     if (row.with().containsKey("merge")) words.append(", merged");

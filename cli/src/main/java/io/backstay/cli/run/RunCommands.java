@@ -6,11 +6,15 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
+import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
+import io.backstay.model.RefusedException;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
 import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.recovery.RecoverWorkflow;
+import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -21,10 +25,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code run list | show | wait | approve | cancel}. */
+/** {@code run list | show | wait | approve | reject | cancel}. */
 @Command(
     name = "run",
-    description = "List, show, wait for, approve and cancel workflow runs.",
+    description = "List, show, wait for, approve, reject and cancel workflow runs.",
     footer = "  backstay run list")
 public final class RunCommands {
   private RunCommands() {}
@@ -35,6 +39,7 @@ public final class RunCommands {
         .addSubcommand(new Show().in(shell))
         .addSubcommand(new Wait().in(shell))
         .addSubcommand(new Approve().in(shell))
+        .addSubcommand(new Reject().in(shell))
         .addSubcommand(new Cancel().in(shell));
   }
 
@@ -57,6 +62,11 @@ public final class RunCommands {
     private boolean open;
 
     @Option(
+        names = "--waiting",
+        description = "List the recoveries that wait for approval, and what each would lose.")
+    private boolean waiting;
+
+    @Option(
         names = "--limit",
         paramLabel = "N",
         defaultValue = "" + MOST,
@@ -65,6 +75,7 @@ public final class RunCommands {
 
     @Override
     public Integer call() throws Exception {
+      if (waiting) return listWaiting();
       return print(
           shell
               .client()
@@ -72,6 +83,29 @@ public final class RunCommands {
               .list(Optional.ofNullable(volume), open ? Runs.Which.OPEN : Runs.Which.ALL, limit),
           ListAll::table,
           "list runs");
+    }
+
+    private int listWaiting() throws RefusedException, IOException {
+      List<RecoveryClient.Recovery> recoveries =
+          shell.client().recoveries().list().stream()
+              .filter(recovery -> recovery.finding().isPresent())
+              .filter(recovery -> volume == null || recovery.volume().equals(volume))
+              .limit(limit)
+              .toList();
+      shell.output().list(recoveries, () -> waitingTable(recoveries));
+      return 0;
+    }
+
+    private static String waitingTable(List<RecoveryClient.Recovery> recoveries) {
+      if (recoveries.isEmpty()) return "no recovery is waiting for approval";
+      Table table = new Table("id", "volume", "started", "would lose");
+      for (RecoveryClient.Recovery recovery : recoveries)
+        table.row(
+            recovery.id(),
+            recovery.volume(),
+            Quantity.time(recovery.started()),
+            recovery.loses().orElse(null));
+      return table + "\nto answer: backstay run approve ID, or backstay run reject ID";
     }
 
     private static String table(List<RunClient.Listed> rows) {
@@ -138,10 +172,10 @@ public final class RunCommands {
   @Command(
       name = "approve",
       description =
-          "Allow a run to destroy data or to use a new path. A run that you start with"
-              + " backstay is already approved. A run started in Temporal waits for approval. Asks"
-              + " you to type the volume's name if data would be destroyed.",
-      footer = "  backstay run approve clear-volume/vol0")
+          "Allow a waiting run to continue. A recovery waits before any step that loses data. A"
+              + " run started in Temporal waits before it destroys data or uses a new path. Asks"
+              + " you to type the volume's name if data would be lost.",
+      footer = {"  backstay run approve recover/vol0", "  backstay run approve clear-volume/vol0"})
   static final class Approve extends ShellCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
@@ -151,6 +185,23 @@ public final class RunCommands {
 
     @Override
     public Integer call() throws Exception {
+      Optional<RecoverWorkflow.Question> question = shell.client().recoveries().questionOfRun(id);
+      return question.isPresent() ? approveLoss(question.get()) : approveInput();
+    }
+
+    private int approveLoss(RecoverWorkflow.Question question)
+        throws RefusedException, IOException, InterruptedException {
+      if (!yes) {
+        shell.output().say(question.finding());
+        new Confirmation(shell).ask(question.volume(), question.loses());
+      }
+      print(
+          shell.client().recoveries().approve(question),
+          _ -> "the recovery is resuming; to follow it: backstay run wait " + id);
+      return 0;
+    }
+
+    private int approveInput() throws RefusedException, IOException, InterruptedException {
       RunClient runs = shell.client().runs();
       RunClient.Unapproved waiting = runs.previewApproval(id);
       RunInput<?> input = waiting.input();
@@ -162,6 +213,26 @@ public final class RunCommands {
           approved ->
               "approved: %s; to follow the run: backstay run wait %s"
                   .formatted(approved.run(), id));
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "reject",
+      description =
+          "Reject the data loss that a recovery would cause. This stops the recovery. To stop"
+              + " any other run, use 'run cancel'.",
+      footer = "  backstay run reject recover/vol0")
+  static final class Reject extends ShellCommand {
+    @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list --waiting'.")
+    private String id;
+
+    @Override
+    public Integer call() throws Exception {
+      RecoveryClient recoveries = shell.client().recoveries();
+      print(
+          recoveries.refuse(recoveries.asked(id)),
+          answer -> "the recovery of %s is stopping; no data was lost".formatted(answer.volume()));
       return 0;
     }
   }

@@ -109,30 +109,30 @@ public final class ScheduleCommands {
   @Command(
       name = "backfill",
       description = "Catch up on the runs missed in a period. They run one at a time.",
-      footer = "  backstay schedule backfill nightly --from 2026-12-18 --to '2026-12-20 08:00'")
+      footer = "  backstay schedule backfill nightly --since 2026-12-18 --until '2026-12-20 08:00'")
   static final class Backfill extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
     private String name;
 
     @Option(
-        names = "--from",
+        names = "--since",
         required = true,
         paramLabel = "TIME",
         description = "Start of the period.")
-    private String from;
+    private String since;
 
     @Option(
-        names = "--to",
+        names = "--until",
         required = true,
         paramLabel = "TIME",
         description = "End of the period.")
-    private String to;
+    private String until;
 
     @Override
     public Integer call() throws Exception {
       LocalTime clock = LocalTime.ofThisMachine();
-      Instant begin = clock.read(from, shell.time().now());
-      Instant end = clock.read(to, shell.time().now());
+      Instant begin = clock.read(since, shell.time().now());
+      Instant end = clock.read(until, shell.time().now());
       ScheduleCommands.print(
           shell, shell.client().schedules().backfill(name, begin, end), "starting the missed runs");
       return 0;

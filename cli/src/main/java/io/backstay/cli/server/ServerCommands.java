@@ -38,7 +38,7 @@ import picocli.CommandLine.Option;
     description = "List, label, restart, drain, remove or run servers.",
     footer = {
       "  backstay server list",
-      "  backstay server set a0 --label rack=r1",
+      "  backstay server set a0 --location rack=r1",
       "  backstay server drain a0 --to a1",
       "  backstay server run --config /etc/backstay/a0.json"
     })
@@ -83,7 +83,7 @@ public final class ServerCommands {
         names = "--simulated-failures",
         hidden = true,
         paramLabel = "DIR",
-        description = "The file where 'backstay test' records which failures to simulate.")
+        description = "The file where 'backstay drill' records which failures to simulate.")
     private Path failures;
 
     @Override

@@ -17,8 +17,8 @@ import picocli.CommandLine.Parameters;
             + " location. 'backstay volume add --copies 2 --spread rack' uses them, and 'backstay"
             + " status' warns when all copies of a volume are in one rack.",
     footer = {
-      "  backstay server set a0 --label datacenter=tokyo --label rack=r1",
-      "  backstay server set a0 --remove-label rack"
+      "  backstay server set a0 --location datacenter=tokyo --location rack=r1",
+      "  backstay server set a0 --remove-location rack"
     })
 public final class SetServerCommand extends ShellCommand {
 
@@ -26,18 +26,19 @@ public final class SetServerCommand extends ShellCommand {
   private String server;
 
   @Option(
-      names = "--label",
+      names = "--location",
       paramLabel = "LABEL=VALUE",
       description = "Add or change a label, such as rack=r1. Other labels are kept.")
   private Map<String, String> labels = Map.of();
 
-  @Option(names = "--remove-label", paramLabel = "LABEL", description = "Remove a label.")
+  @Option(names = "--remove-location", paramLabel = "LABEL", description = "Remove a label.")
   private List<String> removed = List.of();
 
   @Override
   public Integer call() throws Exception {
     if (labels.isEmpty() && removed.isEmpty())
-      throw new IllegalArgumentException("nothing to change: specify --label or --remove-label");
+      throw new IllegalArgumentException(
+          "nothing to change: specify --location or --remove-location");
     for (String label : removed)
       if (labels.containsKey(label))
         throw new IllegalArgumentException(

@@ -171,7 +171,7 @@ public final class StatusCommand extends ShellCommand {
         .limit(DELETED_MAX)
         .forEach(one -> text.append("\n").append(words(one)));
     if (deleted > DELETED_MAX)
-      text.append("\nand %d more: backstay undelete".formatted(deleted - DELETED_MAX));
+      text.append("\nand %d more: backstay volume list --deleted".formatted(deleted - DELETED_MAX));
     List<String> operations = OperationsText.lines(report.operations(), report.time());
     if (!operations.isEmpty()) text.append("\n\n").append(String.join("\n", operations));
     if (text.indexOf("\n! ") >= 0) text.append("\n\nnext: backstay doctor");
@@ -195,13 +195,14 @@ public final class StatusCommand extends ShellCommand {
   }
 
   private static String words(Recoverable one) {
-    return "deleted: %s%s, %s kept on %s until %s; to recover it: backstay undelete %s%s"
+    return "deleted: %s%s, %s kept on %s until %s; to recover it: backstay %s undelete %s%s"
         .formatted(
             one.volume(),
             one.gid().map(gid -> " point " + gid).orElse(""),
             one.storedBytes().map(Quantity::bytes).orElse("its points"),
             one.archive(),
             Quantity.time(one.until()),
+            one.gid().isPresent() ? "point" : "volume",
             one.copy(),
             one.gid().map(gid -> " --gid " + gid).orElse(""));
   }

@@ -23,18 +23,13 @@ public final class HelpPage extends Help {
   /** The most used sections and commands come first. */
   public static final List<Section> SECTIONS =
       List.of(
-          new Section(
-              "Everyday", "status console backup snapshot volume vm run check up down demo"),
-          new Section("Restore", "restore file point export verify undelete"),
-          new Section(
-              "Schedules, copies and retention",
-              "policy schedule retain replicate bucket synchronize primary"),
-          new Section("Hosts and servers", "host join catalog server operator kit notify log"),
-          new Section("Disks and repair", "disk object repair"),
-          new Section("When something fails", "doctor recover heal kick target drill test raft"),
-          new Section(
-              "Expert tools",
-              "temporal apply merge inspect convert merge-wdiff apply-wdiff completion manual"));
+          new Section("Everyday", "status doctor backup restore verify console check up down demo"),
+          new Section("Data", "volume vm snapshot point file export apply merge"),
+          new Section("Copies", "replicate synchronize replica bucket"),
+          new Section("Automation", "policy schedule retention run notify"),
+          new Section("Failures", "recover repair kick drill"),
+          new Section("Servers", "host join server disk object catalog group kit temporal"),
+          new Section("Tools", "tool dqlite"));
 
   public HelpPage(CommandSpec command, ColorScheme colors) {
     super(command, colors);

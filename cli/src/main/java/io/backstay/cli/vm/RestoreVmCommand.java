@@ -28,13 +28,13 @@ import picocli.CommandLine.Parameters;
       "Restore a virtual machine's definition and all its disks to the same moment. Default: the newest moment at which all disks have a point. If the command is interrupted, the restore continues; repeat the command to follow it.",
       "With --as, a new VM is created. Its network links are down so that it does not disturb the original.",
       "With --in-place, the restored disks are attached to the VM itself, which must be shut down. The current disk files are left unchanged, and the VM keeps any disks that are not backed up.",
-      "With --on alone, the VM moves to that host and is backed up from there. Its own host must confirm that it is off, or be named with --lost; otherwise, you get a copy."
+      "With --host alone, the VM moves to that host and is backed up from there. Its own host must confirm that it is off, or be named with --lost; otherwise, you get a copy."
     },
     footer = {
       "  backstay vm restore web --as web-test --start",
       "  backstay vm restore web --in-place --at '2026-11-21 08:00'",
       "  backstay vm restore db --in-place --device vdb=/dev/vg/db-new",
-      "  backstay vm restore web --on h2 --lost h1 --start"
+      "  backstay vm restore web --host h2 --lost h1 --start"
     })
 final class RestoreVmCommand extends ShellCommand {
 
@@ -56,7 +56,7 @@ final class RestoreVmCommand extends ShellCommand {
   private boolean inPlace;
 
   @Option(
-      names = "--on",
+      names = "--host",
       paramLabel = "HOST",
       description = "The host that gets the VM. Default: the VM's own host.")
   private String host;

@@ -16,7 +16,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code vm list | add | exclude | restore}. */
+/** {@code vm list | add | remove | restore}. */
 @Command(
     name = "vm",
     description = "Back up and restore virtual machines (QEMU with libvirt) on any host.",
@@ -33,7 +33,7 @@ public final class VmCommands {
     return new CommandLine(new VmCommands())
         .addSubcommand(new ListMachines().in(shell))
         .addSubcommand(new AddVmCommand().in(shell))
-        .addSubcommand(new Exclude().in(shell))
+        .addSubcommand(new Remove().in(shell))
         .addSubcommand(new RestoreVmCommand().in(shell));
   }
 
@@ -51,7 +51,7 @@ public final class VmCommands {
     private boolean all;
 
     @Option(
-        names = "--on",
+        names = "--host",
         paramLabel = "HOST",
         description = "Only on this host, or with this storage server. Default: all hosts.")
     private String host;
@@ -72,10 +72,10 @@ public final class VmCommands {
       name = "list",
       description =
           "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
-      footer = {"  backstay vm list", "  backstay vm list --on h2 -o json"})
+      footer = {"  backstay vm list", "  backstay vm list --host h2 -o json"})
   static final class ListMachines extends ShellCommand {
 
-    @Option(names = "--on", paramLabel = "HOST", description = "Only the VMs of this host.")
+    @Option(names = "--host", paramLabel = "HOST", description = "Only the VMs of this host.")
     private String host;
 
     @Override
@@ -129,11 +129,11 @@ public final class VmCommands {
   }
 
   @Command(
-      name = "exclude",
+      name = "remove",
       description =
           "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
-      footer = {"  backstay vm exclude scratch-vm", "  backstay vm exclude --all --on h2"})
-  static final class Exclude extends ShellCommand {
+      footer = {"  backstay vm remove scratch-vm", "  backstay vm remove --all --host h2"})
+  static final class Remove extends ShellCommand {
 
     @Mixin private Which which;
 

@@ -126,7 +126,7 @@ public final class AddVolumeCommand extends ShellCommand {
   private OnLogFull onLogFull;
 
   @Option(
-      names = "--on",
+      names = "--server",
       paramLabel = "SERVER",
       description =
           "Storage server for the volume. Default: the first storage server on the volume's host.")

@@ -16,25 +16,25 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code volume clear}. */
+/** {@code volume delete}. */
 @Command(
-    name = "clear",
+    name = "delete",
     description =
         "Remove a volume from the group and delete all its restorable points. For 7 days,"
-            + " 'backstay undelete' can recover the volume, unless the archive's disk fills up. The"
+            + " 'backstay volume undelete' can recover the volume, unless the archive's disk fills up. The"
             + " data in the volume is kept. For a logged volume, the log is first written to its"
             + " data device; a data file that Backstay created is renamed, and the new name is"
             + " printed. Shows what will be deleted and asks you to type the volume's name. The"
             + " command is refused while an NBD client is connected. If you name a quarantined"
             + " copy, such as vol0~3f2a9c01, only that copy is deleted, permanently. To purge a"
-            + " volume cleared at least a day ago, specify the name that 'undelete' lists.",
-    footer = "  backstay volume clear vol0 --dry-run")
+            + " volume deleted at least a day ago, specify the name from 'volume list --deleted'.",
+    footer = "  backstay volume delete vol0 --dry-run")
 public final class DeleteVolumeCommand extends VolumeCommand {
   @Option(
       names = "--delete-data",
       description =
           "Also delete the data of a logged volume, if Backstay created its data file."
-              + " 'undelete' can still recover it. A device or file that you supplied is kept. If"
+              + " 'volume undelete' can still recover it. A device or file that you supplied is kept. If"
               + " the log cannot be written to the data device, the writes in the log are lost.")
   private boolean deleteData;
 
@@ -69,7 +69,7 @@ public final class DeleteVolumeCommand extends VolumeCommand {
 
   private static String text(ClearEffect effect) {
     List<String> lines = new ArrayList<>();
-    lines.add("clearing %s:".formatted(effect.volume()));
+    lines.add("deleting %s:".formatted(effect.volume()));
     for (ClearEffect.Points points : effect.points())
       lines.add(
           "  points at %s: %s"
@@ -84,7 +84,8 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     boolean isEmpty = effect.points().stream().allMatch(at -> at.count().equals(Optional.of(0)));
     if (!isEmpty && !Names.isSetAside(effect.volume()))
       lines.add(
-          "  to undo within 7 days, unless the disk is full: backstay undelete " + effect.volume());
+          "  to undo within 7 days, unless the disk is full: backstay volume undelete "
+              + effect.volume());
     lines.addAll(DryRun.lines(effect.obstacles()));
     return String.join("\n", lines);
   }

@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.Shell;
 import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.hook.Hooks.Hook;
@@ -12,30 +12,16 @@ import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code volume hook}. */
-@Command(
-    name = "hook",
-    description = {
-      "Set commands that run before and after the cut (the moment that a backup or snapshot"
-          + " captures), for example to flush a database. Replaces the previous setting. Without"
-          + " options, shows the current setting.",
-      "The storage server runs these commands with its own privileges, so you can set them"
-          + " only on that server's host."
-    },
-    footer = {
-      "  backstay volume hook db --before-cut 'psql -c CHECKPOINT'",
-      "  backstay volume hook db --before-cut '/root/lock-db' --after-cut '/root/unlock-db'",
-      "  backstay volume hook db --remove"
-    })
-public final class HookOptions extends VolumeCommand {
+/** The options of {@code volume set} for hooks, which are stored on the storage server's host. */
+final class HookOptions {
   @Option(
       names = "--before-cut",
       paramLabel = "LINE",
       description =
-          "Shell command to run before the cut. If the command fails, no backup is" + " made.")
+          "Shell command to run before the cut (the moment that a backup or snapshot captures),"
+              + " for example to flush a database. If the command fails, no backup is made.")
   private String before;
 
   @Option(
@@ -46,37 +32,57 @@ public final class HookOptions extends VolumeCommand {
               + " storage server was killed.")
   private String after;
 
-  @Option(names = "--remove", description = "Remove both commands.")
+  @Option(names = "--remove-hooks", description = "Remove both hooks.")
   private boolean removes;
 
-  @Override
-  public Integer call() throws Exception {
-    boolean changes = before != null || after != null;
-    if (changes && removes)
-      throw new IllegalArgumentException("--remove cannot be combined with other options");
+  /** Changes the specified hooks, and returns the new setting. */
+  Hook apply(Shell shell, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    if (removes && (before != null || after != null))
+      throw new IllegalArgumentException("--remove-hooks cannot be combined with other options");
     ProtectionRecord record = shell.client().volumes().record(volume);
-    Hooks hooks = Hooks.of(new Tools(shell.path()), directory(record));
-    if (changes || removes) hooks.set(new Hook(volume, record.device(), before, after));
-    Hook hook =
-        hooks.all().stream()
-            .filter(one -> one.volume().equals(volume))
-            .findFirst()
-            .orElse(new Hook(volume, record.device(), "", ""));
-    shell.output().object(hook, () -> text(hook));
-    return 0;
+    Hooks hooks = hooks(shell, record);
+    Hook base = removes ? none(record) : find(hooks, record);
+    Hook changed =
+        new Hook(
+            volume,
+            record.device(),
+            before != null ? before : base.beforeCut(),
+            after != null ? after : base.afterCut());
+    hooks.set(changed);
+    return changed;
   }
 
-  private Path directory(ProtectionRecord record) throws IOException, RefusedException {
+  static Hook current(Shell shell, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    ProtectionRecord record = shell.client().volumes().record(volume);
+    return find(hooks(shell, record), record);
+  }
+
+  private static Hook find(Hooks hooks, ProtectionRecord record) throws IOException {
+    return hooks.all().stream()
+        .filter(hook -> hook.volume().equals(record.volume()))
+        .findFirst()
+        .orElse(none(record));
+  }
+
+  private static Hook none(ProtectionRecord record) {
+    return new Hook(record.volume(), record.device(), "", "");
+  }
+
+  private static Hooks hooks(Shell shell, ProtectionRecord record)
+      throws IOException, RefusedException {
     Path config = shell.layout().config(record.storage());
-    if (Files.exists(config)) return Path.of(ServerConfig.read(config).directory());
+    if (Files.exists(config))
+      return Hooks.of(new Tools(shell.path()), Path.of(ServerConfig.read(config).directory()));
     throw new RefusedException(
         Refusal.of(RefusalCode.UNSUPPORTED, "the volume's storage server is not on this host")
-            .attempted("set the backup hooks for " + volume)
+            .attempted("access the backup hooks of " + record.volume())
             .found(record.storage() + " is on another host")
             .next("run this command on that host"));
   }
 
-  private static String text(Hook hook) {
+  static String text(Hook hook) {
     if (hook.isEmpty()) return hook.volume() + ": no commands run before or after a backup's cut";
     return "%s: before: %s%n%s: after: %s"
         .formatted(hook.volume(), orNone(hook.beforeCut()), hook.volume(), orNone(hook.afterCut()));

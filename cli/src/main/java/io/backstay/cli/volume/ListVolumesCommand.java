@@ -3,10 +3,15 @@ package io.backstay.cli.volume;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.status.StatusCommand;
 import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.Role;
+import io.backstay.wire.Recoverable;
+import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** {@code volume list}. */
 @Command(
@@ -17,9 +22,18 @@ import picocli.CommandLine.Command;
     footer = "  backstay volume list -o json")
 final class ListVolumesCommand extends ShellCommand {
 
+  @Option(
+      names = "--deleted",
+      description = "List the deleted volumes and points that can be undeleted, and until when.")
+  private boolean deleted;
+
   @Override
   public Integer call() throws Exception {
     StatusReport report = shell.client().status().withVolumes();
+    if (deleted) {
+      shell.output().list(report.deleted(), () -> table(report.deleted()));
+      return 0;
+    }
     shell.output().list(report.volumes(), () -> StatusCommand.volumes(report));
     return MissingAnswers.end(shell.output(), silent(report), "list the volumes");
   }
@@ -31,5 +45,22 @@ final class ListVolumesCommand extends ShellCommand {
         .filter(server -> server.role() == Role.WORKER)
         .forEach(worker -> reasons.remove(worker.name()));
     return reasons;
+  }
+
+  private static String table(List<Recoverable> deleted) {
+    if (deleted.isEmpty()) return "nothing was deleted in the last 7 days";
+    Table table =
+        new Table("volume", "point", "archive", "deleted", "until", "name now", "time", "stored");
+    for (Recoverable one : deleted)
+      table.row(
+          one.volume(),
+          one.gid().map(Object::toString).orElse("all"),
+          one.archive(),
+          Quantity.time(one.deleted()),
+          Quantity.time(one.until()),
+          one.gid().isPresent() ? null : one.copy(),
+          one.newestPoint().map(Quantity::time).orElse(null),
+          one.storedBytes().map(Quantity::bytes).orElse(null));
+    return table.toString();
   }
 }

@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
     name = "retire",
     description = {
       "Stop protecting a volume and release its source, but keep its restore points. The data is not changed, and can be added again under another name, as either kind of volume.",
-      "You can still restore, replicate and verify the points of a retired volume, and its retention policy still applies. 'backstay volume clear' deletes them. Retiring cannot be undone, and is refused while a logged volume is in use."
+      "You can still restore, replicate and verify the points of a retired volume, and its retention policy still applies. 'backstay volume delete' deletes them. Retiring cannot be undone, and is refused while a logged volume is in use."
     },
     footer = "  backstay volume retire vol0")
 final class RetireVolumeCommand extends VolumeCommand {

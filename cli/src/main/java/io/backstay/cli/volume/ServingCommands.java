@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 /** {@code volume stop | start | reset | accept-loss}: control how a logged volume is served. */
 abstract sealed class ServingCommands extends VolumeCommand {
   @Option(
-      names = "--on",
+      names = "--server",
       paramLabel = "SERVER",
       description =
           "The storage server to act on, such as a standby. Default: the volume's target server.")

@@ -8,6 +8,7 @@ import io.backstay.model.ReleaseOn;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.List;
 import java.util.stream.Collectors;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -17,15 +18,21 @@ import picocli.CommandLine.Spec;
 /** {@code volume set}. */
 @Command(
     name = "set",
-    description =
-        "Change the settings of a volume while it is in use. Settings that you do not specify"
-            + " are unchanged. Offline servers pick up the change when they return. Use --device to"
-            + " tell Backstay that the volume's data has moved.",
+    description = {
+      "Change the settings of a volume while it is in use. Settings that you do not specify"
+          + " are unchanged. Offline servers pick up the change when they return. Use --device to"
+          + " tell Backstay that the volume's data has moved.",
+      "",
+      "The storage server runs hooks with its own privileges, so you can set them only on that"
+          + " server's host, and not together with other settings."
+    },
     footer = {
       "  backstay volume set vol1 --compression zstd:3",
       "  backstay volume set vol1 --proxy p1,p0 --release-on archive",
       "  backstay volume set vol1 --log-rate-limit none --cut-interval 30s",
-      "  backstay volume set vol0 --device /dev/vg0/data"
+      "  backstay volume set vol0 --device /dev/vg0/data",
+      "  backstay volume set db --before-cut 'psql -c CHECKPOINT'",
+      "  backstay volume set db --before-cut /root/lock-db --after-cut /root/unlock-db"
     })
 public final class SetVolumeCommand extends VolumeCommand {
   @Option(
@@ -89,6 +96,9 @@ public final class SetVolumeCommand extends VolumeCommand {
               + " even on another host: HOST:/PATH. Cannot be combined with other options.")
   private String device;
 
+  @ArgGroup(exclusive = false, heading = "Hooks:%n")
+  private HookOptions hooks;
+
   @Spec private CommandSpec spec;
 
   @Override
@@ -97,7 +107,16 @@ public final class SetVolumeCommand extends VolumeCommand {
         spec.options().stream()
             .filter(option -> !(option.inherited() || option.usageHelp() || option.versionHelp()))
             .toList();
-    if (own.stream().allMatch(option -> option.getValue() == null))
+    boolean changesSettings =
+        own.stream().anyMatch(option -> option.group() == null && option.getValue() != null);
+    if (hooks != null) {
+      if (spec.commandLine().getParseResult().matchedOptions().stream()
+          .anyMatch(option -> own.contains(option) && option.group() == null))
+        throw new IllegalArgumentException("hooks cannot be changed together with other settings");
+      print(hooks.apply(shell, volume), HookOptions::text);
+      return 0;
+    }
+    if (!changesSettings)
       throw new IllegalArgumentException(
           "nothing to change: specify at least one of "
               + own.stream().map(OptionSpec::longestName).collect(Collectors.joining(", ")));

@@ -2,32 +2,36 @@ package io.backstay.cli.volume;
 
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
+import io.backstay.workflow.standby.SwitchTargetWorkflow;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/** {@code volume standby add | remove}. */
+/** {@code volume standby add | remove | promote}. */
 @Command(
     name = "standby",
     description =
         "Manage a second storage server for a logged volume. Your software RAID 1 writes to"
             + " both servers. One of them, called the target, sends its log to the archives. See"
-            + " 'backstay target set'.",
-    footer = "  backstay volume standby add vol0 --on s1")
+            + " 'backstay volume standby promote'.",
+    footer = "  backstay volume standby add vol0 --server s1")
 public final class StandbyCommands {
   private StandbyCommands() {}
 
   static CommandLine of(Shell shell) {
     return new CommandLine(new StandbyCommands())
         .addSubcommand(new Add().in(shell))
-        .addSubcommand(new Remove().in(shell));
+        .addSubcommand(new Remove().in(shell))
+        .addSubcommand(new Promote().in(shell));
   }
 
   private abstract static class Change extends VolumeCommand {
     @Option(
-        names = "--on",
+        names = "--server",
         required = true,
         paramLabel = "SERVER",
         description = "The second storage server.")
@@ -47,8 +51,8 @@ public final class StandbyCommands {
           "Serve a volume from a second storage server as well. The new copy starts empty:"
               + " add it to your RAID 1, and the resync will fill it.",
       footer = {
-        "  backstay volume standby add vol0 --on s1",
-        "  backstay volume standby add vol0 --on s1 --device /dev/sdb"
+        "  backstay volume standby add vol0 --server s1",
+        "  backstay volume standby add vol0 --server s1 --device /dev/sdb"
       })
   static final class Add extends Change {
     @Option(
@@ -72,8 +76,8 @@ public final class StandbyCommands {
           "Stop serving a volume from its second storage server. The data on that server is"
               + " kept, but the log is deleted. Disconnect that server's clients first.",
       footer = {
-        "  backstay volume standby remove vol0 --on s1",
-        "  backstay volume standby remove vol0 --on s1 --gone     s1 will never come back"
+        "  backstay volume standby remove vol0 --server s1",
+        "  backstay volume standby remove vol0 --server s1 --gone     s1 will never come back"
       })
   static final class Remove extends Change {
     @Option(
@@ -84,6 +88,38 @@ public final class StandbyCommands {
     @Override
     ChangeStandbyWorkflow.Input input() {
       return new ChangeStandbyWorkflow.Input(volume, storage, null, true, gone ? true : null);
+    }
+  }
+
+  @Command(
+      name = "promote",
+      description =
+          "Make a volume's standby the new target. Clients can keep writing to both storage"
+              + " servers. The two copies are compared first. Then the standby sends the archive"
+              + " whatever differs from the newest point. Until that transfer is complete, the old"
+              + " target protects the volume. All points are kept.",
+      footer = {
+        "  backstay volume standby promote vol0 s1",
+        "  backstay volume standby promote vol0 s1 --yes     the old target is down"
+      })
+  static final class Promote extends ShellCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "Name of the volume.")
+    private String volume;
+
+    @Parameters(index = "1", paramLabel = "STORAGE", description = "The new target.")
+    private String storage;
+
+    @Option(
+        names = "--yes",
+        description =
+            "Skip the comparison: assume that the new target has the correct data, even if"
+                + " the old target differs or does not answer.")
+    private boolean yes;
+
+    @Override
+    public Integer call() throws Exception {
+      var input = new SwitchTargetWorkflow.Input(volume, storage, yes);
+      return run(input);
     }
   }
 }

@@ -27,16 +27,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code volume client}: creates an NBD client certificate for the named volumes (rule K5). */
+/**
+ * {@code volume certificate}: creates an NBD client certificate for the named volumes (rule K5).
+ */
 @Command(
-    name = "client",
+    name = "certificate",
     description =
         "Create a certificate for a remote NBD client. The certificate grants access to the"
             + " specified volumes only. The directory will contain ca-cert.pem, client-cert.pem and"
             + " client-key.pem, as libnbd and QEMU expect. To renew the certificate, repeat the"
             + " command before it expires.",
     footer = {
-      "  backstay volume client vol0 --name db1 --to /srv/db1",
+      "  backstay volume certificate vol0 --name db1 --to /srv/db1",
       "  nbdinfo 'nbds://storage.example:10809/vol0?tls-certificates=/srv/db1'"
     })
 final class VolumeCertificateCommand extends ShellCommand {

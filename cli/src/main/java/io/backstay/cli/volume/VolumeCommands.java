@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
 /** {@code volume show | resize}. Also registers the other volume commands. */
 @Command(
     name = "volume",
-    description = "Add, show, change and remove volumes.",
+    description = "Add, show, change and delete volumes.",
     footer = "  backstay volume add vol0 --kind plain --device /srv/disk.img")
 public final class VolumeCommands {
   private VolumeCommands() {}
@@ -45,8 +45,8 @@ public final class VolumeCommands {
             .addSubcommand(new AdoptVolumeCommand().in(shell))
             .addSubcommand(new RetireVolumeCommand().in(shell))
             .addSubcommand(new DeleteVolumeCommand().in(shell))
+            .addSubcommand(new UndeleteVolumeCommand().in(shell))
             .addSubcommand(StandbyCommands.of(shell))
-            .addSubcommand(new HookOptions().in(shell))
             .addSubcommand(new VolumeCertificateCommand().in(shell));
     ServingCommands.addTo(line, shell);
     return line;
@@ -59,10 +59,15 @@ public final class VolumeCommands {
               + " server is, and its newest points. 'backstay point list' shows all points.",
       footer = "  backstay volume show vol0")
   public static final class Show extends VolumeCommand {
+    @Option(
+        names = "--hooks",
+        description = "Show only the volume's hooks. Works only on the storage server's host.")
+    private boolean hooks;
 
     @Override
     public Integer call() throws Exception {
-      print(shell.client().volumes().show(volume), Show::text);
+      if (hooks) print(HookOptions.current(shell, volume), HookOptions::text);
+      else print(shell.client().volumes().show(volume), Show::text);
       return 0;
     }
 

@@ -59,19 +59,31 @@ class TypedCommandTest {
             "-o json status",
             "volume list",
             "--dir /srv/x run show full-backup/vol0",
-            "undelete",
-            "volume clear vol0 --dry-run")) assertThat(after(0, question)).isEmpty();
-    assertThat(after(2, "volume clear")).as("wrong usage").isEmpty();
-    after(4, "-o json volume clear show");
+            "volume list --deleted",
+            "group log",
+            "group operator list",
+            "export list",
+            "drill run all",
+            "volume delete vol0 --dry-run")) assertThat(after(0, question)).isEmpty();
+    assertThat(after(2, "volume delete")).as("wrong usage").isEmpty();
+    after(4, "-o json volume delete show");
     after(0, "notify set --webhook https://chat.example/secret");
-    assertThat(after(0, "undelete vol0"))
+    assertThat(after(0, "volume undelete vol0"))
         .extracting(
             GivenCommand::user, GivenCommand::host, GivenCommand::exit, GivenCommand::command)
         .containsExactly(
             org.assertj.core.groups.Tuple.tuple(
-                "alice", "h1", 4, "backstay -o json volume clear show"),
+                "alice", "h1", 4, "backstay -o json volume delete show"),
             org.assertj.core.groups.Tuple.tuple("alice", "h1", 0, "backstay notify set"),
-            org.assertj.core.groups.Tuple.tuple("alice", "h1", 0, "backstay undelete vol0"));
+            org.assertj.core.groups.Tuple.tuple("alice", "h1", 0, "backstay volume undelete vol0"));
+  }
+
+  @Test
+  void nestedCommandsAndSimulatedFailuresAreLogged() throws Exception {
+    List<String> lines =
+        List.of("group token add", "drill fail-server a0", "volume set db --compression none");
+    for (String line : lines)
+      assertThat(after(0, line)).extracting(GivenCommand::command).contains("backstay " + line);
   }
 
   @Test
@@ -85,8 +97,8 @@ class TypedCommandTest {
   /** Servers on all hosts can read the log. */
   @Test
   void theLogOmitsHookCommands() throws Exception {
-    assertThat(after(0, "volume hook --before-cut PASSWORD=a db --after-cut=PASSWORD=b"))
+    assertThat(after(0, "volume set --before-cut PASSWORD=a db --after-cut=PASSWORD=b"))
         .extracting(GivenCommand::command)
-        .containsExactly("backstay volume hook db");
+        .containsExactly("backstay volume set db");
   }
 }

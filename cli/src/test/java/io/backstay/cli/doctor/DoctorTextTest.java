@@ -45,7 +45,7 @@ class DoctorTextTest {
                       new Finding.Otherwise(
                           "vol0",
                           "replicate",
-                          Optional.of("backstay primary set vol0 a1"),
+                          Optional.of("backstay replica promote vol0 a1"),
                           Optional.empty())))),
           List.of("which points a0 has"));
 
@@ -71,7 +71,7 @@ class DoctorTextTest {
             "  first: mount its disk",
             "  next:  backstay up",
             "  if it is permanently lost:",
-            "    vol0: backstay primary set vol0 a1; loses: nothing",
+            "    vol0: backstay replica promote vol0 a1; loses: nothing",
             "",
             "could not check:",
             "  which points a0 has");

@@ -192,7 +192,7 @@ final class DqliteCluster implements AutoCloseable {
   /** Builds new directories from the directories of some nodes, and installs them. */
   JsonNode recover(List<Integer> copies, List<Integer> nodes) throws Exception {
     Path ready = directory.resolve("ready" + ++recoveries);
-    List<String> line = new ArrayList<>(List.of("raft", "recover", "-o", "json"));
+    List<String> line = new ArrayList<>(List.of("dqlite", "recover", "-o", "json"));
     for (int copy : copies) line.add(home(copy).toString());
     line.addAll(List.of("--to", ready.toString()));
     line.addAll(List.of("--cluster", members(nodes).toString()));

@@ -26,7 +26,7 @@ class DqliteCommandsIT {
 
   @Test
   void oneCopyOutOfThreeCannotProveCompleteness() throws IOException {
-    JsonNode shown = json(10, "raft-inspect", "inspect", COPY);
+    JsonNode shown = json(10, "dqlite-inspect", "inspect", COPY);
     assertThat(shown.path("newest").path("acknowledged").asText()).isEqualTo("UNKNOWN");
     assertThat(shown.path("newest").path("members")).hasSize(3);
     assertThat(shown.path("copies").path(0).path("lastIndex").asLong()).isEqualTo(1024);
@@ -39,7 +39,7 @@ class DqliteCommandsIT {
     Path cluster = directory.resolve("cluster.yaml");
     Files.writeString(cluster, "- Address: 10.0.0.7:9001\n  ID: 7\n  Role: 0\n");
     String[] line = {"recover", COPY, "--cluster", cluster.toString(), "--to", target};
-    JsonNode made = json(0, "raft-recover", line).path("made");
+    JsonNode made = json(0, "dqlite-recover", line).path("made");
     assertThat(made).hasSize(1);
     assertThat(Path.of(made.path(0).path("directory").asText()).resolve("info.yaml"))
         .hasContent("Address: 10.0.0.7:9001\nID: 7\nRole: 0\n");
@@ -67,7 +67,7 @@ class DqliteCommandsIT {
   }
 
   private Answer run(String... args) {
-    List<String> line = new ArrayList<>(List.of("raft"));
+    List<String> line = new ArrayList<>(List.of("dqlite"));
     line.addAll(List.of(args));
     return CommandLines.run(directory, line.toArray(String[]::new));
   }

@@ -27,7 +27,7 @@ class InPlaceRecoveryIT {
       group.backstay("up", "--while", pid).fitting("status");
       cluster.write(50);
       String[] line = {
-        "raft",
+        "dqlite",
         "recover",
         "--in-place",
         "demo",
@@ -39,8 +39,8 @@ class InPlaceRecoveryIT {
       cluster.write(20);
       cluster.kill(cluster.running());
 
-      JsonNode answer = group.backstay(line).fitting("raft-recover-in-place");
-      JsonNode again = group.backstay(line).fitting("raft-recover-in-place");
+      JsonNode answer = group.backstay(line).fitting("dqlite-recover-in-place");
+      JsonNode again = group.backstay(line).fitting("dqlite-recover-in-place");
 
       assertThat(answer.path("complete").asBoolean()).isTrue();
       assertThat(old(answer)).isDirectory().isNotEqualTo(old(again));

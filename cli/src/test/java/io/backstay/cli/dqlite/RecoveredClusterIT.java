@@ -124,7 +124,7 @@ class RecoveredClusterIT {
       Answer ran =
           CommandLines.run(
               directory,
-              "raft",
+              "dqlite",
               "inspect",
               cluster.home(1).toString(),
               cluster.home(2).toString(),
@@ -164,7 +164,7 @@ class RecoveredClusterIT {
   @Test
   void theDirectoryOfARunningNodeIsRefused() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 1)) {
-      Answer ran = CommandLines.run(directory, "raft", "inspect", cluster.home(1).toString());
+      Answer ran = CommandLines.run(directory, "dqlite", "inspect", cluster.home(1).toString());
       assertThat(ran.exit()).isEqualTo(7);
       assertThat(ran.err()).contains("in-use", "dqlite-demo");
     }

@@ -72,17 +72,17 @@ class RunAnswersTest {
           "log0: gid 7 is now the oldest point on a0; 5 diffs applied, 4 points destroyed, 1.0 MiB"
               + " freed, 1.5 s"),
       Arguments.of(
-          "volume-clear",
+          "volume-delete",
           new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, null, null),
-          "log0: cleared, 32 points destroyed, 1.0 MiB freed"),
+          "log0: volume deleted, 32 points destroyed, 1.0 MiB freed"),
       Arguments.of(
-          "volume-clear",
+          "volume-delete",
           new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, "/srv/x", T0),
-          "log0: cleared, 32 points deleted, recoverable until "
+          "log0: volume deleted, 32 points deleted, recoverable until "
               + SHOWN
-              + "; to recover them: backstay undelete log0; the volume's data is in /srv/x"),
+              + "; to recover them: backstay volume undelete log0; the volume's data is in /srv/x"),
       Arguments.of(
-          "undelete",
+          "volume-undelete",
           new UndeleteWorkflow.Result("log0", List.of("a0", "a1"), "s0", null),
           "log0: points recovered on a0, a1; s0 has recovered the volume's data; to check for remaining problems:"
               + " backstay doctor log0"),

@@ -52,7 +52,7 @@ final class OpenApi {
         .putObject("pass")
         .put("type", "http")
         .put("scheme", "bearer")
-        .put("description", "A token from 'backstay console token', or from POST /session.");
+        .put("description", "A token from 'backstay group token add', or from POST /session.");
     ObjectNode error = components.putObject("responses").putObject("error");
     error.put(
         "description",

@@ -19,11 +19,11 @@ class FailureTest {
     Failure failure =
         Failure.of(
             new NoSpaceException("cannot write 4096 bytes at 0 of /srv/out.wdiff: No space left"),
-            "backstay merge-wdiff");
+            "backstay tool merge-wdiff");
     assertThat(failure.code()).isEqualTo("no-space");
     assertThat(failure.exit()).isEqualTo(1);
     assertThat(Output.text(failure))
-        .contains("attempted: backstay merge-wdiff")
+        .contains("attempted: backstay tool merge-wdiff")
         .contains("found:     cannot write 4096 bytes at 0 of /srv/out.wdiff")
         .contains("next:      free some space");
   }
@@ -32,7 +32,7 @@ class FailureTest {
   void aPermissionErrorNamesThePath() {
     assertThat(
             Output.text(
-                Failure.of(new AccessDeniedException("/srv/vol0.wlog"), "backstay inspect")))
+                Failure.of(new AccessDeniedException("/srv/vol0.wlog"), "backstay tool inspect")))
         .contains("found:     cannot access /srv/vol0.wlog")
         .contains("next:      change the file's permissions");
   }

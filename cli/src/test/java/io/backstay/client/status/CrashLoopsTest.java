@@ -105,7 +105,7 @@ class CrashLoopsTest {
     Problem found = loops(crashes("a0", 9, 60, Cause.SIGNAL)).explain(List.of()).getFirst();
 
     assertThat(found.remedy().task().orElseThrow())
-        .contains("backstay run cancel restore/vol0/x", "backstay export vol0 --close old");
+        .contains("backstay run cancel restore/vol0/x", "backstay export close vol0 old");
     assertThat(loops().explain(List.of())).as("without a supervisor").hasSize(1);
   }
 

@@ -12,7 +12,7 @@ public final class NoOperatorKeyException extends Exception {
    */
   public NoOperatorKeyException(String firstHost) {
     super(
-        "run the command on %1$s (ssh %1$s), or get a key there: backstay operator add --help"
+        "run the command on %1$s (ssh %1$s), or get a key there: backstay group operator add --help"
             .formatted(firstHost));
   }
 }

@@ -170,7 +170,7 @@ public record ConsoleClient(Connection connection) {
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "there is no pass '%s'".formatted(idOrName))
               .found("none with this name is in use; any unopened links for it were revoked")
-              .next("to see all passes: backstay console list"));
+              .next("to see all passes: backstay group token list"));
     return new Revoked(passes);
   }
 

@@ -157,7 +157,7 @@ public record MachineAddition(
         Refusal.of(
                 RefusalCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
             .found(String.join(", ", found.stream().map(one -> one.storage().node()).toList()))
-            .next("choose one with --on HOST"));
+            .next("choose one with --host HOST"));
   }
 
   /** One server for each host with libvirt. No host may be missed, or its VMs would be too. */
@@ -174,7 +174,7 @@ public record MachineAddition(
             .found(
                 (byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded")
                     + hosts.unknown())
-            .next("choose a host with --on HOST"));
+            .next("choose a host with --host HOST"));
   }
 
   /** A backup makes the same changes, so it completes them if this command is interrupted. */

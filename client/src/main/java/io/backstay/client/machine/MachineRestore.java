@@ -57,9 +57,9 @@ public record MachineRestore(
       throw new IllegalArgumentException("use either --as or --in-place");
     if (newName.isEmpty() && !inPlace && on.isEmpty())
       throw new IllegalArgumentException(
-          "say where the VM goes: --as NAME for a copy, --in-place, or --on HOST for another host");
+          "say where the VM goes: --as NAME for a copy, --in-place, or --host HOST for another host");
     if (lost.isPresent() && (on.isEmpty() || on.equals(lost)))
-      throw new IllegalArgumentException("--lost needs --on with another host");
+      throw new IllegalArgumentException("--lost needs --host with another host");
   }
 
   /**
@@ -155,7 +155,7 @@ public record MachineRestore(
             .attempted("restore " + vm)
             .next(
                 host.equals(home)
-                    ? "if that host is lost, start the VM on another one: backstay vm restore %s --on HOST --lost %s --start"
+                    ? "if that host is lost, start the VM on another one: backstay vm restore %s --host HOST --lost %s --start"
                         .formatted(vm, home)
                     : "see: backstay doctor"));
   }

@@ -155,6 +155,15 @@ public final class ArchivePoints {
     return new Newest(page.points(), page.count());
   }
 
+  /** Whether the archive has no point of the volume, or does not know the volume at all. */
+  public boolean isEmpty() throws RefusedException, IOException, InterruptedException {
+    return servers
+        .ask(archive, new ListVolumes(volume), Reply.Volumes.class)
+        .find(volume)
+        .flatMap(Reply.VolumeFacts::newest)
+        .isEmpty();
+  }
+
   /** Names of the copies of this volume that the archive has quarantined (rule J4). */
   public List<String> setAsideNames() throws RefusedException, IOException, InterruptedException {
     if (bucket.isPresent()) return List.of();

@@ -163,7 +163,7 @@ public final class ExportClient {
                         answered.notDone().isEmpty() ? "" : " on any archive that responded"))
             .attempted(attempted)
             .found(all(answered).stream().map(Open::name).toList().toString())
-            .next("backstay export %s --list".formatted(volume)));
+            .next("backstay export list %s".formatted(volume)));
   }
 
   /** Disconnects an export's clients and discards their writes. */

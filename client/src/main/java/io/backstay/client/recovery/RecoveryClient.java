@@ -31,11 +31,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Recoveries that are running, and the operator's answers to their questions. */
 public final class RecoveryClient {
   private static final Duration LOOK_EVERY = Duration.ofMillis(100);
   private static final int LOOKS_MAX = 600;
+  private static final Pattern RECOVERY_ID = Pattern.compile("recover/([^/]+)");
 
   private final Connection connection;
 
@@ -148,17 +151,37 @@ public final class RecoveryClient {
   }
 
   /**
-   * @throws RefusedException {@code not-found} if no recovery of the volume has a pending question
+   * The pending question of a run; empty if it has none, or is not a recovery.
+   *
+   * @param workflowId {@code recover/NAME} also finds a recovery that was started under another id
    */
-  public RecoverWorkflow.Question asked(String volume) throws RefusedException, IOException {
-    return recoveries()
-        .question(volume)
+  public Optional<RecoverWorkflow.Question> questionOfRun(String workflowId)
+      throws RefusedException, UnreachableException {
+    Optional<String> volume =
+        connection
+            .runs()
+            .open(workflowId)
+            .flatMap(Runs.Open::input)
+            .filter(input ->
+                input instanceof RecoverWorkflow.Input
+                    || input instanceof RecoverRaftWorkflow.Input)
+            .map(RunInput::volume);
+    if (volume.isPresent()) return question(volume.get());
+    Matcher usualId = RECOVERY_ID.matcher(workflowId);
+    return usualId.matches() ? question(usualId.group(1)) : Optional.empty();
+  }
+
+  /**
+   * @throws RefusedException {@code not-found} if the run has no pending question
+   */
+  public RecoverWorkflow.Question asked(String workflowId) throws RefusedException, IOException {
+    return questionOfRun(workflowId)
         .orElseThrow(() ->
             new RefusedException(
                 Refusal.of(
                         RefusalCode.NOT_FOUND,
-                        "the recovery of %s is not waiting for approval".formatted(volume))
-                    .next("to see which recoveries are waiting: backstay recover list")));
+                        "no recovery '%s' is waiting for approval".formatted(workflowId))
+                    .next("to see which recoveries are waiting: backstay run list --waiting")));
   }
 
   /**

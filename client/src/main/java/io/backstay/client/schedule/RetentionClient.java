@@ -172,7 +172,7 @@ public final class RetentionClient {
       catalog.write(RetentionSchedules.newAutomatic(at, schedules, connection.time().now()));
       return true;
     } catch (RefusedException e) {
-      // A concurrent 'retain set' has just added the schedule.
+      // A concurrent 'retention set' has just added the schedule.
       if (e.refusal().code() == RefusalCode.VERSION_CONFLICT) return false;
       throw e;
     }

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What {@code retain set} reports after the archive has stored the policy.
+ * What {@code retention set} reports after the archive has stored the policy.
  *
  * @param retention empty if the archive then became unreachable
  * @param preview what the policy alone would remove now; empty for {@code --keep-all}

@@ -44,7 +44,7 @@ final class UsedServer {
         Refusal.of(RefusalCode.WRONG_STATE, server + " is still needed")
             .attempted("remove %s from the group".formatted(server))
             .found("the server is serving export %s of %s".formatted(first.name(), first.volume()))
-            .next("backstay export %s --close %s".formatted(first.volume(), first.name())));
+            .next("backstay export close %s %s".formatted(first.volume(), first.name())));
   }
 
   /**

@@ -210,7 +210,7 @@ final class CrashLoops {
       Stability.Resumed work = one.work();
       if (work.kind().equals(Stability.Resumed.EXPORT))
         sentences.add(
-            "To abandon %s: backstay export %s --close %s"
+            "To abandon %s: backstay export close %s %s"
                 .formatted(work.words(), work.volume(), work.name()));
       else if (!work.name().isEmpty())
         sentences.add("To abandon %s: backstay run cancel %s".formatted(work.words(), work.name()));

@@ -88,7 +88,7 @@ record MachineProblems(
         Problem.Subject.server(storage),
         "these VMs on %s are not backed up: %s".formatted(view.hostOf(storage), Names.some(names)),
         Remedy.byHand(
-            "to back them up: backstay vm add --all --on %1$s --schedule 1d. To leave one out: backstay vm exclude %2$s --on %1$s"
+            "to back them up: backstay vm add --all --host %1$s --schedule 1d. To leave one out: backstay vm remove %2$s --host %1$s"
                 .formatted(view.hostOf(storage), machines.getFirst().name())));
   }
 
@@ -113,7 +113,7 @@ record MachineProblems(
       if (disk.problem().isPresent()) parts.put(disk.target(), disk.problem().get());
       else if (isSmaller(disk, volumes))
         parts.put(
-            disk.target(), "the disk is smaller than its volume; enlarge it, or clear the volume");
+            disk.target(), "the disk is smaller than its volume; enlarge it, or delete the volume");
       else if (!volumes.reads(volumes.storage(), new VmDisk(machine.uuid(), disk.target())))
         parts.put(disk.target(), "the disk is new, and has no backup yet");
     }

@@ -266,7 +266,7 @@ record NodeProblems(
             "only %s has an operator's key. Without that host, schedules continue, but nobody can start a run"
                 .formatted(status.firstHost()),
             Remedy.byHand(
-                "on %s, create a key for another machine: backstay operator add NAME --to DIRECTORY"
+                "on %s, create a key for another machine: backstay group operator add NAME --to DIRECTORY"
                     .formatted(status.firstHost()))));
   }
 

@@ -474,7 +474,7 @@ final class ServerProblems {
                 Subject.server(one.servers().getFirst()),
                 Optional.of(one.since()),
                 List.of(
-                    "%s until %s: simulated by 'backstay test'"
+                    "%s until %s: simulated by 'backstay drill'"
                         .formatted(one.what(), one.until().truncatedTo(ChronoUnit.SECONDS))),
                 Remedy.harmless(Way.WAIT, new Step.EndTest()),
                 List.of(),
@@ -657,7 +657,7 @@ final class ServerProblems {
             .sum();
     return bytes == 0
         ? ""
-        : ". Deleted data takes up %s and is purged first when space runs out; to list that data: backstay undelete"
+        : ". Deleted data takes up %s and is purged first when space runs out; to list that data: backstay volume list --deleted"
             .formatted(Plan.bytes(bytes));
   }
 

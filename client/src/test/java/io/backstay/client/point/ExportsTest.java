@@ -72,7 +72,7 @@ class ExportsTest {
     assertThat(opened.nbdUri()).contains("nbd+unix:///log0-2?socket=/x");
     assertThat(opened.time()).isEqualTo(servers.points("log0").get(2).time());
     assertThat(opened.gapSeconds()).contains(1.5);
-    assertThat(misfits("export", opened)).isEmpty();
+    assertThat(misfits("export-open", opened)).isEmpty();
   }
 
   @Test

@@ -165,7 +165,7 @@ final class Router extends Handler.Abstract {
           HttpStatus.UNAUTHORIZED_401,
           RefusalCode.NOT_AUTHORISED,
           "the request has no token",
-          "get one with 'backstay console token', and send it in the header 'Authorization: Bearer TOKEN'");
+          "get one with 'backstay group token add', and send it in the header 'Authorization: Bearer TOKEN'");
     try {
       PassText.Token token = PassText.Token.parse(text.get());
       return new Call.Caller(token, context.passes().verify(token));

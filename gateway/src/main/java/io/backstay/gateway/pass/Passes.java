@@ -110,7 +110,7 @@ public final class Passes implements AutoCloseable {
       LOG.warn("the link of {} was opened a second time", pass.holder());
       throw pass.refused(
           "the link has already been used",
-          "a link works only once. If you did not open it, run: backstay console revoke "
+          "a link works only once. If you did not open it, run: backstay group token revoke "
               + pass.id());
     }
     if (refused.equals(Optional.of(RefusalCode.NOT_AUTHORISED)))

@@ -225,7 +225,7 @@ public final class BucketSetup {
             .next(
                 archives == 1
                     ? why.next()
-                    : why.next() + "; to use the bucket from only some archives, add --on"));
+                    : why.next() + "; to use the bucket from only some archives, add --server"));
   }
 
   /**

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Simulates the failures that 'backstay test' requested for this server (rule P18). To simulate a
+ * Simulates the failures that 'backstay drill' requested for this server (rule P18). To simulate a
  * stopped server, the process exits; the restarted process then waits until the failure is over.
  */
 public final class OwnFailures {
@@ -63,7 +63,7 @@ public final class OwnFailures {
     }
     if (!current.equals(before))
       LOG.warn(
-          "failures simulated by 'backstay test': {}",
+          "failures simulated by 'backstay drill': {}",
           current.isEmpty()
               ? "nothing any more"
               : String.join("; ", current.stream().map(SimulatedFailure::what).toList()));

@@ -167,13 +167,13 @@ final class PointFiles implements FileSystems.Disk {
               .attempted(attempted)
               .found(describe(partitions()))
               .next(
-                  "choose another partition, or export the point and use the file system's own tools: backstay export"));
+                  "choose another partition, or export the point and use the file system's own tools: backstay export open"));
     if (!troubles.isEmpty())
       throw new RefusedException(
           Refusal.of(RefusalCode.CORRUPT, "a file system cannot be read")
               .attempted(attempted)
               .found(String.join(System.lineSeparator(), troubles))
-              .next("try another point, or use the file system's own tools: backstay export"));
+              .next("try another point, or use the file system's own tools: backstay export open"));
     throw new RefusedException(
         Refusal.of(RefusalCode.NOT_FOUND, "the path was not found")
             .attempted(attempted)

@@ -126,7 +126,7 @@ public record Hooks(Tools tools, Path directory) {
         prepared.close();
         throw new CannotFreezeException(
             "the --before-cut command failed: " + e.getMessage(),
-            "to view or change the command: backstay volume hook " + hook.volume());
+            "to view the command: backstay volume show %s --hooks".formatted(hook.volume()));
       }
     }
     return prepared;

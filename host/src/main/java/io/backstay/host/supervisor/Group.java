@@ -350,12 +350,12 @@ public final class Group {
     return missing;
   }
 
-  /** Does not wait for a server that 'backstay test' stopped (rule P18). */
+  /** Does not wait for a server that 'backstay drill' stopped (rule P18). */
   private Set<String> stoppedByTest(Consumer<String> say) throws IOException {
     Set<String> stopped = new TreeSet<>();
     for (SimulatedFailure one : layout.simulatedFailures().at(time.now())) {
       if (one.kind() != SimulatedFailure.Kind.SERVER) continue;
-      say.accept("%s until %s, simulated by 'backstay test'".formatted(one.what(), one.until()));
+      say.accept("%s until %s, simulated by 'backstay drill'".formatted(one.what(), one.until()));
       stopped.addAll(one.servers());
     }
     return stopped;

@@ -123,7 +123,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
         Refusal.of(
                 RefusalCode.WRONG_STATE,
                 "libvirt does not respond on the host of " + order.storage())
-            .next("start it there ('systemctl start libvirtd'), or choose another host with --on"));
+            .next(
+                "start it there ('systemctl start libvirtd'), or choose another host with --host"));
   }
 
   private void requireKnownDisks(MachineVolumes volumes) throws RefusedException {
@@ -443,7 +444,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
                 RefusalCode.UNSUPPORTED, "the host lacks something that the virtual machine needs")
             .attempted("restore %s on the host of %s".formatted(order.prefix(), order.storage()))
             .found("missing: " + String.join("; ", missing))
-            .next("provide it on that host, or choose another host with --on. Nothing was copied"));
+            .next(
+                "provide it on that host, or choose another host with --host. Nothing was copied"));
   }
 
   /** A rehearsal must not push the host's real guests out of memory. */

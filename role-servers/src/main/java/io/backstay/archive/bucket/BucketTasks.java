@@ -191,7 +191,7 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
                 .attempted("remove old points of %s from %s".formatted(volume, work.bucket()))
                 .found("all points stay")
                 .next(
-                    "backstay retain set %s --archive %s --keep-daily 14"
+                    "backstay retention set %s --archive %s --keep-daily 14"
                         .formatted(volume, work.bucket())));
       RetentionPolicy shared = parts().grants().checkShared(work.shared().get(), volume);
       series.change(state -> state.sharing(shared, parts().time().now()));

@@ -177,7 +177,8 @@ public final class FileService {
         throw new RefusedException(
             Refusal.of(RefusalCode.OTHER, "the files cannot be read")
                 .found(String.valueOf(failed.getMessage()))
-                .next("try another point, or use the file system's own tools: backstay export"));
+                .next(
+                    "try another point, or use the file system's own tools: backstay export open"));
       throw new IllegalStateException("reading files: " + e.getCause(), e.getCause());
     }
   }

@@ -134,7 +134,7 @@ public final class FetchIntake implements Transfer {
                 "the archive has gid %d, dated %s"
                     .formatted(conflict.get().gid(), conflict.get().time()))
             .next(
-                "if that point was deleted, use 'backstay undelete'; otherwise write the bucket's point to a file: backstay bucket restore --help"));
+                "if that point was deleted, use 'backstay point undelete'; otherwise write the bucket's point to a file: backstay bucket restore --help"));
   }
 
   private void requireFew() throws RefusedException {

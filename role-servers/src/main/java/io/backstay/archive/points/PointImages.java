@@ -178,7 +178,7 @@ public final class PointImages {
               .attempted("read point %d of %s".formatted(gid, volume))
               .found(e.getMessage())
               .next(
-                  "to repair the damage from another archive: backstay heal %1$s. If there is no other archive, new points require a full backup: backstay backup full %1$s"
+                  "to repair the damage from another archive: backstay repair start %1$s. If there is no other archive, new points require a full backup: backstay backup full %1$s"
                       .formatted(volume)));
     }
   }

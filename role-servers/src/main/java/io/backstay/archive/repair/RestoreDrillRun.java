@@ -52,7 +52,7 @@ public record RestoreDrillRun(RoleParts parts, Directory directory, Point point)
           Refusal.of(RefusalCode.VERIFICATION_FAILED, "point %d is damaged".formatted(point.gid()))
               .attempted(attempted(operation))
               .found(e.getMessage())
-              .next("backstay heal " + operation.volume()));
+              .next("backstay repair start " + operation.volume()));
     } finally {
       directory.delete(FILE);
     }

@@ -64,7 +64,7 @@ public final class VerifyRun {
                       .formatted(image.sizeBytes()))
               .found("damage at byte %s: %s".formatted(damaged, first))
               .next(
-                  "to repair the damage from another archive: backstay heal %s; undamaged points can still be restored"
+                  "to repair the damage from another archive: backstay repair start %s; undamaged points can still be restored"
                       .formatted(operation.volume())));
     }
     return new WorkResult.Verified(work.gid(), image.sizeBytes(), operation.seconds());

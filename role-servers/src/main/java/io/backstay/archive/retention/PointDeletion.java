@@ -50,7 +50,7 @@ public final class PointDeletion implements Task<ArchiveVolume, Work.DeletePoint
       throw new RefusedException(
           Refusal.of(RefusalCode.NEWEST_POINT, "the newest point cannot be deleted")
               .attempted("delete point %d of %s".formatted(delete.gid(), start.volume()))
-              .next("create a newer point first, or clear the volume"));
+              .next("create a newer point first, or delete the volume"));
     admission.refuseHeld(before, start, gid -> gid == delete.gid());
     if (Branches.hashBackupGids(before, histories.of(start.volume())).contains(delete.gid()))
       throw needed(start, delete.gid(), restorables.newest().orElseThrow());
@@ -114,6 +114,6 @@ public final class PointDeletion implements Task<ArchiveVolume, Work.DeletePoint
         Refusal.of(RefusalCode.NOT_FOUND, "there is no deleted point %d to undelete".formatted(gid))
             .attempted("undelete point %d of %s".formatted(gid, before.volume()))
             .found("deleted points: " + deleted.keySet())
-            .next("to list everything that can be undeleted: backstay undelete"));
+            .next("to list everything that can be undeleted: backstay volume list --deleted"));
   }
 }

@@ -157,7 +157,7 @@ public record RetainWork(
         Refusal.of(RefusalCode.WRONG_STATE, "the archive has no retention policy for the volume")
             .attempted("remove old points of " + start.volume())
             .found("all points stay")
-            .next("backstay retain set %s --keep-daily 14".formatted(start.volume())));
+            .next("backstay retention set %s --keep-daily 14".formatted(start.volume())));
   }
 
   /** The volume's own policy has priority over a shared one. */

@@ -292,7 +292,7 @@ class BucketIT {
     Path usb = Files.createDirectory(directory.resolve("usb"));
     withStore("bucket", "add", "usb", usb.toString()).fitting("bucket-add");
     upload("vol0", "usb");
-    group.succeed("retain", "set", "vol0", "--archive", "usb", "--keep-last", "1");
+    group.succeed("retention", "set", "vol0", "--archive", "usb", "--keep-last", "1");
     Path piece;
     try (Stream<Path> files = Files.walk(usb.resolve("pieces"))) {
       piece = files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
@@ -317,7 +317,11 @@ class BucketIT {
     upload("vol0", "usb");
     group.succeed("verify", "vol0", "--archive", "usb");
     assertLoneRestore(usb.toString(), Collections.max(points.keySet()));
-    assertThat(group.succeed("retain", "vol0", "--archive", "usb").required("removed").asInt())
+    assertThat(
+            group
+                .succeed("retention", "apply", "vol0", "--archive", "usb")
+                .required("removed")
+                .asInt())
         .isPositive();
     assertRemovalEndsAnUpload();
     Files.move(usb, directory.resolve("unplugged"));
@@ -453,7 +457,7 @@ class BucketIT {
     assertThat(versions("")).hasSize(objects);
 
     group.backstay("bucket", "resume", "cloud").fitting("bucket-add");
-    group.succeed("replicate", "vol0", "--to", "cloud", "--from", "newest");
+    group.succeed("replicate", "vol0", "--to", "cloud", "--start-at", "newest");
     group.backstay("bucket", "check", "cloud", "--acknowledge").fitting("bucket-check");
     group.succeed("verify", "vol0", "--source");
     assertThat(findings()).isEmpty();
@@ -480,7 +484,7 @@ class BucketIT {
             .fitting("bucket-add");
       write(random.nextInt(30) * (long) MIB, noise(4096));
       backUp("hash");
-      group.succeed("replicate", "vol0", "--to", "rotated", "--from", "newest");
+      group.succeed("replicate", "vol0", "--to", "rotated", "--start-at", "newest");
       newest.put(disk, Collections.max(points.keySet()));
       Files.move(mountPoint, directory.resolve(disk));
     }

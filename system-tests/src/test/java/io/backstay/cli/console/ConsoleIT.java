@@ -124,7 +124,7 @@ class ConsoleIT {
     http = HttpClient.newBuilder().sslContext(nginx.trust()).build();
     addVolumes();
     scriptToken =
-        secret(group.succeed("console", "token", "--may", "see,files").path("token").asText());
+        secret(group.succeed("group", "token", "add", "--may", "see,files").path("token").asText());
     browser = new Browser(directory);
   }
 
@@ -377,7 +377,7 @@ class ConsoleIT {
   private void assertLogged(String part) {
     String id =
         group
-            .succeed("console", "list")
+            .succeed("group", "token", "list")
             .valueStream()
             .filter(pass -> pass.path("name").asText().equals("ann"))
             .toList()
@@ -385,10 +385,10 @@ class ConsoleIT {
             .path("id")
             .asText();
     Await.until(
-        "'backstay log' names the pass %s for %s".formatted(id, part),
+        "'backstay group log' names the pass %s for %s".formatted(id, part),
         () ->
             group
-                .succeed("log")
+                .succeed("group", "log")
                 .valueStream()
                 .anyMatch(line ->
                     line.path("user").asText().contains("ann")
@@ -600,7 +600,7 @@ class ConsoleIT {
   @Order(10)
   void revokingAPassOrSigningOutEndsTheOpenPageAndTheToken() throws Exception {
     String revoked = signIn("carl");
-    group.succeed("console", "revoke", "carl");
+    group.succeed("group", "token", "revoke", "carl");
     browser.awaitText("#sign-in .failure", "revoked");
     assertEnded(revoked);
     assertThat(faults("#sign-in")).isEmpty();
@@ -702,7 +702,7 @@ class ConsoleIT {
     Map<String, String> texts = new TreeMap<>();
     for (Route route : Api.ROUTES)
       if (route.method().equals("GET")) texts.put(route.path(), answer(route));
-    texts.put("backstay log", group.succeed("log", "--last", "1000").toString());
+    texts.put("backstay group log", group.succeed("group", "log", "--last", "1000").toString());
     texts.put("nginx", Files.readString(nginx.accessLog()));
     List<String> secrets = new ArrayList<>(confidential);
     secrets.add(Path.of(URI.create(groupFile.temporal().uiUrl()).getPath()).getName(0).toString());

@@ -57,7 +57,7 @@ class ChangingMachinesIT {
   @AfterEach
   void undefineAll() throws Exception {
     for (String name : host.virsh("list", "--all", "--name").lines().toList()) {
-      group.backstay("vm", "exclude", name).fitting("vm-exclude");
+      group.backstay("vm", "remove", name).fitting("vm-remove");
       remove(name);
     }
   }
@@ -73,10 +73,10 @@ class ChangingMachinesIT {
     group.backstay("vm", "add", "--all").fitting("vm-add");
     define("newest", disk(image("newest", 3)));
     define("unwanted", disk(image("unwanted", 4)));
-    group.backstay("vm", "exclude", "unwanted").fitting("vm-exclude");
+    group.backstay("vm", "remove", "unwanted").fitting("vm-remove");
     assertThat(backUp("vm:*")).contains("later-vda", "newest-vda").doesNotContain("unwanted");
     assertThat(group.findings()).doesNotContain("vm-unprotected");
-    group.backstay("vm", "exclude", "--all").fitting("vm-exclude");
+    group.backstay("vm", "remove", "--all").fitting("vm-remove");
 
     host.virsh("domrename", "later", "renamed");
     backUp("vm:later");

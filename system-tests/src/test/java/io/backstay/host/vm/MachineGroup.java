@@ -112,7 +112,8 @@ final class MachineGroup implements AutoCloseable {
   }
 
   byte[] read(String volume, long gid) throws IOException {
-    JsonNode export = backstay("export", volume, "--gid", Long.toString(gid)).fitting("export");
+    JsonNode export =
+        backstay("export", "open", volume, "--gid", Long.toString(gid)).fitting("export-open");
     String name = export.path("name").asText();
     try (NbdSource disk =
         NbdSource.connect(
@@ -125,7 +126,7 @@ final class MachineGroup implements AutoCloseable {
       }
       return all;
     } finally {
-      backstay("export", volume, "--close", name, "--yes").fitting("export-close");
+      backstay("export", "close", volume, name, "--yes").fitting("export-close");
     }
   }
 

@@ -62,13 +62,13 @@ class RunningMachineIT {
       group
           .backstay(
               "volume",
-              "hook",
+              "set",
               "web-vda",
               "--before-cut",
               "echo before >>" + noted,
               "--after-cut",
               "echo after $BACKSTAY_VOLUME >>" + noted)
-          .fitting("volume-hook");
+          .fitting("volume-hooks");
       machine.awaitWrites(20);
       CompletableFuture<LiveGroup.Ran> other =
           CompletableFuture.supplyAsync(() -> group.backstay("backup", "hash", "web-vdb"));

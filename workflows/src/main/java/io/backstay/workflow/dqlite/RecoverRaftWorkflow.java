@@ -109,8 +109,8 @@ public interface RecoverRaftWorkflow {
   @UpdateMethod(
       name = "answer",
       description =
-          "approves or refuses replacing the directories: use 'backstay recover approve' or"
-              + " 'backstay recover refuse'")
+          "approves or refuses replacing the directories: use 'backstay run approve' or"
+              + " 'backstay run reject'")
   void answer(RecoverWorkflow.Answer answer);
 
   @UpdateValidatorMethod(updateName = "answer")

@@ -58,7 +58,7 @@ public final class RecoverRaftWorkflowImpl implements RecoverRaftWorkflow {
   }
 
   private void requireApproval(Input input, Prepared made) {
-    steps.notes().at("waiting for 'backstay recover approve %s'".formatted(input.cluster()));
+    steps.notes().at("waiting for 'backstay run approve recover/%s'".formatted(input.cluster()));
 
     RecoverWorkflow.Question question =
         new RecoverWorkflow.Question(

@@ -140,7 +140,7 @@ public record DrainPlan(
       if (record.standby(leaving).isPresent())
         throw refused(
             leaving + " is a standby, and clients may still be writing to it",
-            "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --on %1$s'"
+            "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --server %1$s'"
                 .formatted(leaving, volume));
       Optional<String> standby =
           wanted
@@ -151,9 +151,9 @@ public record DrainPlan(
       throw refused(
           leaving + " serves the volume, which has no standby",
           record.kind() == VolumeKind.LOGGED
-              ? "run 'backstay volume standby add %s --on STORAGE', have the clients write to both servers, then rerun the command"
+              ? "run 'backstay volume standby add %s --server STORAGE', have the clients write to both servers, then rerun the command"
                   .formatted(volume)
-              : "restore the volume to a device on another storage server and add it there, then run 'backstay volume clear %s'"
+              : "restore the volume to a device on another storage server and add it there, then run 'backstay volume delete %s'"
                   .formatted(volume));
     }
 
@@ -186,7 +186,7 @@ public record DrainPlan(
         throw refused(
             "%s has the only copy, and %s has lost the volume, so no new backup can be made"
                 .formatted(leaving, record.storage()),
-            "restart %s, or restore the volume from a bucket; if all its data is lost, run 'backstay volume clear %s'"
+            "restart %s, or restore the volume from a bucket; if all its data is lost, run 'backstay volume delete %s'"
                 .formatted(leaving, record.volume()));
       Step backup = getsLog && other.isPresent() ? Step.HASH_BACKUP : Step.FULL_BACKUP;
       return takeOver(backup, other.orElse(to));

@@ -80,7 +80,6 @@ public final class Decision {
             .attempted("answer a recovery")
             .found(found)
             .next(
-                "run 'backstay recover list' to see the question and 'backstay recover"
-                    + " approve' to answer it"));
+                "run 'backstay run list --waiting' to see the question and 'backstay run approve' to answer it"));
   }
 }

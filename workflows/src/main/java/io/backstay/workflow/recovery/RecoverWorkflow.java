@@ -75,7 +75,7 @@ public interface RecoverWorkflow {
    *
    * @param question id of the question
    * @param approved whether the loss is accepted. A step that destroys data also needs an
-   *     operator's grant, which 'backstay recover approve' issues (rule U3)
+   *     operator's grant, which 'backstay run approve' issues (rule U3)
    */
   record Answer(String question, Boolean approved) implements StrictJson {}
 
@@ -126,8 +126,8 @@ public interface RecoverWorkflow {
   @UpdateMethod(
       name = "answer",
       description =
-          "accepts or refuses the data loss: use 'backstay recover approve' or"
-              + " 'backstay recover refuse'")
+          "accepts or refuses the data loss: use 'backstay run approve' or"
+              + " 'backstay run reject'")
   void answer(Answer answer);
 
   @UpdateValidatorMethod(updateName = "answer")

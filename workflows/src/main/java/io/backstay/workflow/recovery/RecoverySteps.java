@@ -124,7 +124,7 @@ final class RecoverySteps {
       decision.use();
       return runApprovedChild();
     }
-    steps.notes().at("waiting for 'backstay recover approve %s'".formatted(plan.volume()));
+    steps.notes().at("waiting for 'backstay run approve recover/%s'".formatted(plan.volume()));
     Optional<Boolean> isAccepted = decision.ask(RecoverWorkflow.Question.of(plan));
     if (isAccepted.isEmpty()) return false;
     if (!isAccepted.get()) throw unsolved();

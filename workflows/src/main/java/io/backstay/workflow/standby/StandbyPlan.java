@@ -40,7 +40,7 @@ public record StandbyPlan(
         .get(
             record.standbys().isEmpty()
                 ? "specify a different storage server; 'backstay status' lists them"
-                : "first run: backstay target set %s %s"
+                : "first run: backstay volume standby promote %s %s"
                     .formatted(record.volume(), record.standbys().getFirst().storage()));
   }
 
@@ -62,7 +62,7 @@ public record StandbyPlan(
       return new StandbyPlan(head, record, storage, there, false);
     if (there)
       throw refused(record, storage, "that server already has a volume with this name")
-          .get("backstay volume standby remove %s --on %s".formatted(record.volume(), storage));
+          .get("backstay volume standby remove %s --server %s".formatted(record.volume(), storage));
     LogPlan plan = record.log().orElseThrow();
     LogPlan own =
         new LogPlan(

@@ -56,7 +56,7 @@ public record SwitchTargetPlan(
         record,
         to,
         "that server is not a standby for the volume",
-        "backstay volume standby add %s --on %s".formatted(record.volume(), to));
+        "backstay volume standby add %s --server %s".formatted(record.volume(), to));
   }
 
   /**
@@ -106,15 +106,15 @@ public record SwitchTargetPlan(
           to,
           standby == null ? to + " has no such volume" : "that server is not serving the volume",
           standby == null
-              ? "backstay volume standby add %s --on %s".formatted(volume, to)
-              : "backstay volume start %s --on %s".formatted(volume, to));
+              ? "backstay volume standby add %s --server %s".formatted(volume, to)
+              : "backstay volume start %s --server %s".formatted(volume, to));
     if (accept || facts.containsKey(record.storage())) return;
     throw refused(
         record,
         to,
         "%s does not answer, so Backstay cannot check that both storage servers have the same data"
             .formatted(record.storage()),
-        "wait until %s responds; if it is permanently down and %s has the correct data, run: backstay target set %s %s --yes"
+        "wait until %s responds; if it is permanently down and %s has the correct data, run: backstay volume standby promote %s %s --yes"
             .formatted(record.storage(), to, volume, to));
   }
 
@@ -126,7 +126,7 @@ public record SwitchTargetPlan(
         .attempted("make %s the target of %s".formatted(plan.to, plan.volume()))
         .found("%d ranges of 1 MiB differ, the first at byte %d".formatted(ranges, firstOffset))
         .next(
-            "let your software RAID resynchronise the two copies; or, if %s has the correct data, run: backstay target set %s %s --yes"
+            "let your software RAID resynchronise the two copies; or, if %s has the correct data, run: backstay volume standby promote %s %s --yes"
                 .formatted(plan.to, plan.volume(), plan.to));
   }
 

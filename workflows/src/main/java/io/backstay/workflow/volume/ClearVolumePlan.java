@@ -100,7 +100,7 @@ public record ClearVolumePlan(
     if (record.source().machine().isPresent())
       throw new RefusedException(
           Refusal.of(RefusalCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
-              .next("to stop its backups and keep its points, see: backstay vm exclude --help"));
+              .next("to stop its backups and keep its points, see: backstay vm remove --help"));
   }
 
   /**
@@ -117,7 +117,7 @@ public record ClearVolumePlan(
             .attempted("clear " + record.volume())
             .found("%s serves it, too".formatted(standby))
             .next(
-                "first run: backstay volume standby remove %s --on %s"
+                "first run: backstay volume standby remove %s --server %s"
                     .formatted(record.volume(), standby)));
   }
 

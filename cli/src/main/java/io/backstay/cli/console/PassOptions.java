@@ -1,0 +1,83 @@
+package io.backstay.cli.console;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.console.ConsoleClient;
+import io.backstay.model.Pass;
+import io.backstay.workflow.core.Span;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+
+/** The options that describe a new pass, for a link or a token. */
+final class PassOptions {
+  @Option(
+      names = "--name",
+      paramLabel = "NAME",
+      description = "Who uses the pass; shown in logs. Default: your user name.")
+  private String name;
+
+  @Option(
+      names = "--may",
+      split = ",",
+      paramLabel = "RIGHT",
+      description =
+          "see (states), run (backups, verifications, restores to new files) or files (browse and download). Default: all for a link, see for a token.")
+  private List<String> rights = new ArrayList<>();
+
+  @Option(
+      names = "--volumes",
+      paramLabel = "NAMES",
+      description =
+          "Limit the pass to these volumes, separated by commas; * matches any characters.")
+  private String volumes = Pass.ALL_VOLUMES;
+
+  @Option(
+      names = "--for",
+      paramLabel = "D",
+      description =
+          "End the pass after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
+  private String lifetime;
+
+  ConsoleClient.NewPass pass(Shell shell, Pass.Use use) {
+    Set<Pass.Right> wanted =
+        !rights.isEmpty()
+            ? rights.stream().map(PassOptions::right).collect(Collectors.toSet())
+            : use == Pass.Use.LINK ? EnumSet.allOf(Pass.Right.class) : EnumSet.of(Pass.Right.SEE);
+    // The console is useless without its overview.
+    if (use == Pass.Use.LINK && !wanted.contains(Pass.Right.SEE))
+      throw new IllegalArgumentException("a link needs the right 'see'; add it to --may");
+    String user = shell.user().replaceAll("[^A-Za-z0-9_-]", "-").replaceFirst("^[_-]+", "");
+    return new ConsoleClient.NewPass(
+        name != null ? name : user,
+        wanted,
+        volumes,
+        Optional.ofNullable(lifetime).map(Span::parse));
+  }
+
+  private static Pass.Right right(String word) {
+    return Stream.of(Pass.Right.values())
+        .filter(right -> right.word().equals(word))
+        .findFirst()
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "'%s' is not a right: use see, run or files".formatted(word)));
+  }
+
+  static String describe(Pass pass) {
+    return "%s may %s%s"
+        .formatted(pass.holder(), rights(pass), pass.coversAll() ? "" : ", for " + pass.volumes());
+  }
+
+  static String rights(Pass pass) {
+    return pass.until().entrySet().stream()
+        .map(right ->
+            "%s until %s".formatted(right.getKey().word(), Quantity.time(right.getValue())))
+        .collect(Collectors.joining(", "));
+  }
+}

@@ -1,0 +1,2 @@
+/** Registers the commands that need no group. */
+package io.backstay.cli.tool;

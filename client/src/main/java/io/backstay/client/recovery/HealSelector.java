@@ -1,0 +1,45 @@
+package io.backstay.client.recovery;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Step;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.workflow.recovery.HealWorkflow;
+import java.util.List;
+import java.util.Optional;
+
+/** Chooses the copies of a volume that {@code repair start NAME} heals. */
+public final class HealSelector {
+  private HealSelector() {}
+
+  /**
+   * Selects the copies with known damage. If there are none, selects the primary copy, whose damage
+   * may not have been reported yet; but not while an archive is unreachable, because a new copy is
+   * then more urgent.
+   */
+  public static List<HealWorkflow.Input> select(ProtectionRecord record, List<Problem> problems) {
+    String volume = record.volume();
+    List<HealWorkflow.Input> known =
+        problems.stream()
+            .flatMap(problem -> problem.remedy().steps().stream())
+            .<HealWorkflow.Input>mapMulti((step, heals) -> {
+              if (step instanceof Step.Run(HealWorkflow.Input heal)) heals.accept(heal);
+            })
+            .filter(heal -> heal.volume().equals(volume))
+            .distinct()
+            .toList();
+    if (!known.isEmpty()) return known;
+    boolean lacksCopy =
+        problems.stream()
+            .filter(problem -> problem.kind() == Problem.Kind.ARCHIVE_AWAY)
+            .flatMap(problem -> problem.on().server().stream())
+            .anyMatch(record.copies()::contains);
+    // If the only copy is damaged, the run fails and explains the alternatives.
+    boolean isDamaged =
+        problems.stream()
+            .filter(problem -> problem.kind() == Problem.Kind.ARCHIVE_DAMAGED)
+            .anyMatch(problem -> problem.on().volume().equals(Optional.of(volume)));
+    return !lacksCopy && (record.copies().size() > 1 || isDamaged)
+        ? List.of(new HealWorkflow.Input(volume, null, null))
+        : List.of();
+  }
+}
