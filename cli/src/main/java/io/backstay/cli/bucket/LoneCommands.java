@@ -8,7 +8,9 @@ import io.backstay.bucket.StoredPoint;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.LoneBucketOptions;
 import io.backstay.cli.command.PassphraseOption;
+import io.backstay.cli.command.RateLimitOption;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.convert.FileProgress;
 import io.backstay.cli.point.PointOptions;
 import io.backstay.cli.terminal.Quantity;
@@ -197,16 +199,12 @@ final class LoneCommands {
         description = "Use only this series, if several archives have uploaded the volume.")
     private Optional<String> series = Optional.empty();
 
-    @Option(
-        names = "--rate-limit",
-        paramLabel = "RATE",
-        description = "Maximum download rate, such as 100MiB/s.")
-    private String rateLimit;
+    @Mixin private RateLimitOption rateLimit;
 
     @Override
     public Integer call() throws Exception {
       WhichPoint which = point.which(shell);
-      long rate = Rate.bytesPerSecond(rateLimit);
+      long rate = Rate.bytesPerSecond(rateLimit.rate());
       requireNew();
       long begun = shell.time().nanos();
       try (LoneBucket bucket = open();
@@ -358,8 +356,7 @@ final class LoneCommands {
         description = "The series, as 'backstay bucket points' shows it.")
     private String series;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     public Integer call() throws Exception {
@@ -369,7 +366,7 @@ final class LoneCommands {
       try (LoneBucket bucket = open()) {
         List<Row> all = rows(bucket.points(Optional.of(volume)));
         long count = all.stream().filter(row -> row.series.equals(series)).count();
-        if (!yes)
+        if (!yes.isSet())
           new Confirmation(shell)
               .ask(
                   volume,

@@ -2,8 +2,10 @@ package io.backstay.cli.catalog;
 
 import io.backstay.catalog.RaftFiles;
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.device.FileDirectory;
@@ -31,6 +33,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -253,11 +256,9 @@ public final class CatalogCommands {
         description = "A file from 'catalog export'. It is used if nothing newer is found.")
     private Optional<Path> export = Optional.empty();
 
-    @Option(names = "--dry-run", description = "Only show which state would be used.")
-    private boolean dryRun;
+    @Mixin private DryRunOption dryRun;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     /**
      * @param adopted volumes that were taken from the servers, because there was no copy
@@ -269,12 +270,12 @@ public final class CatalogCommands {
       CatalogRecovery recovery = new CatalogRecovery(shell.localGroup(), shell.time(), shell::note);
       var request = new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export);
       CatalogRecovery.Plan plan = recovery.plan(request);
-      if (dryRun) {
+      if (dryRun.isSet()) {
         print(new Recovered(plan, false, List.of()), shown -> CatalogText.plan(shown.plan()));
         return 0;
       }
       shell.output().say(CatalogText.plan(plan));
-      if (!yes) {
+      if (!yes.isSet()) {
         new Confirmation(shell).ask("catalog", "any changes to the catalog that this state lacks");
         // A leader may have been elected, or may have committed changes, while the question was
         // open.

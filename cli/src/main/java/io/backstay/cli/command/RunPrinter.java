@@ -22,12 +22,7 @@ public record RunPrinter(Shell shell) implements Follower {
   /** Whether the command waits for the run to finish. */
   public enum Stay {
     FOLLOW,
-    DETACH;
-
-    /** Chooses based on the {@code --detach} option. */
-    public static Stay of(boolean detach) {
-      return detach ? DETACH : FOLLOW;
-    }
+    DETACH
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.backstay.cli.doctor;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
@@ -26,6 +27,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -102,8 +104,7 @@ public final class RepairCommands {
                 + " stores the volume.")
     private String from;
 
-    @Option(names = "--detach", description = "Start the run and return immediately.")
-    private boolean detach;
+    @Mixin private DetachOption detach;
 
     @Override
     public Integer call() throws Exception {
@@ -115,8 +116,7 @@ public final class RepairCommands {
       if (volumes.size() != 1 || pool != null)
         throw new IllegalArgumentException(
             "--archive and --from need exactly one volume, and cannot be combined with --pool");
-      return run(
-          new HealWorkflow.Input(volumes.getFirst(), archive, from), RunPrinter.Stay.of(detach));
+      return run(new HealWorkflow.Input(volumes.getFirst(), archive, from), detach.stay());
     }
 
     private int repairPool() throws RefusedException, IOException, InterruptedException {
@@ -139,7 +139,7 @@ public final class RepairCommands {
         if (!hurry(pools, each.archive())) exit = Failure.EXIT_PARTIAL;
       List<HealWorkflow.Result> healed = new ArrayList<>();
       for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
-      if (detach) return Math.max(exit, run(input, RunPrinter.Stay.DETACH));
+      if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.Stay.DETACH));
       var copies = new RunPrinter(shell).follow(shell.client().runs().start(input));
       print(new Repaired(copies, healed), Repaired::text);
       return Math.max(exit, RunPrinter.exitCode(copies));
@@ -160,7 +160,8 @@ public final class RepairCommands {
         throws IOException, InterruptedException {
       try {
         var run = shell.client().runs().start(input);
-        if (detach) shell.note("to follow the healing: backstay run wait " + input.workflowId());
+        if (detach.isSet())
+          shell.note("to follow the healing: backstay run wait " + input.workflowId());
         else results.accept(new RunPrinter(shell).follow(run).result());
         return 0;
       } catch (RefusedException e) {

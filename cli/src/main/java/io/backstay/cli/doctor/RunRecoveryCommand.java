@@ -1,5 +1,6 @@
 package io.backstay.cli.doctor;
 
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
@@ -12,6 +13,7 @@ import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -49,12 +51,11 @@ public final class RunRecoveryCommand extends ShellCommand {
               + " the volume.")
   private String patience;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Override
   public Integer call() throws Exception {
-    try (RecoverySession session = new RecoverySession(shell, volume, yes, detach)) {
+    try (RecoverySession session = new RecoverySession(shell, volume, yes, detach.isSet())) {
       return recover(session);
     }
   }
@@ -69,7 +70,7 @@ public final class RunRecoveryCommand extends ShellCommand {
       Result result = print(session.resultWithoutRun(), done -> ResultTexts.of(done).orElseThrow());
       return result.needsOperator() ? Failure.EXIT_FINDINGS : 0;
     }
-    if (detach && !session.hasApprovals()) {
+    if (detach.isSet() && !session.hasApprovals()) {
       printer.print(run.get(), RunPrinter.Stay.DETACH);
       return remaining.isEmpty() ? 0 : Failure.EXIT_FINDINGS;
     }

@@ -1,13 +1,13 @@
 package io.backstay.cli.drill;
 
 import com.fasterxml.jackson.core.type.TypeReference;
+import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.demo.DemoDirectory;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.point.PointOptions;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Sizes;
@@ -33,6 +33,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -177,8 +178,7 @@ public final class DrillCommands {
     @Option(names = "--volume", paramLabel = "NAME", description = "The volume to restore.")
     private String volume;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-    private String archive;
+    @Mixin private ArchiveOrBucketOption archive;
 
     @ArgGroup(exclusive = false)
     private Machine machine;
@@ -214,7 +214,7 @@ public final class DrillCommands {
     @Override
     public Integer call() throws Exception {
       if (machine != null) {
-        if (volume != null || archive != null)
+        if (volume != null || archive.name() != null)
           throw new IllegalArgumentException("--vm cannot be combined with --volume or --archive");
         return run(
             shell
@@ -228,8 +228,8 @@ public final class DrillCommands {
       }
       if (volume == null)
         throw new IllegalArgumentException("'drill restore' requires --volume NAME or --vm VM");
-      var input = new RestoreDrillWorkflow.Input(volume, archive);
-      new DownloadNote(shell).before(volume, archive, WhichPoint.NEWEST);
+      var input = new RestoreDrillWorkflow.Input(volume, archive.name());
+      new DownloadNote(shell).before(volume, archive.name(), WhichPoint.NEWEST);
       return run(input);
     }
   }

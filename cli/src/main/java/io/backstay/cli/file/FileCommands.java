@@ -1,6 +1,7 @@
 package io.backstay.cli.file;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.ArchiveOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.point.PointOptions;
@@ -60,11 +61,10 @@ public final class FileCommands {
                 + " 2:@home. Default: the one that contains the path.")
     private Optional<String> partition = Optional.empty();
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-    private String archive;
+    @Mixin private ArchiveOption archive;
 
     FoundPoint find(Shell shell) throws RefusedException, IOException, InterruptedException {
-      return point.find(shell, volume, shell.localGroup().prepareReading(volume, archive));
+      return point.find(shell, volume, shell.localGroup().prepareReading(volume, archive.name()));
     }
   }
 

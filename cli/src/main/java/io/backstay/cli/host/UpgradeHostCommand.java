@@ -2,6 +2,7 @@ package io.backstay.cli.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
 import io.backstay.client.server.UsedDisks;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code host upgrade} (rule N12). */
@@ -39,10 +41,7 @@ import picocli.CommandLine.Option;
     })
 final class UpgradeHostCommand extends ShellCommand {
 
-  @Option(
-      names = "--dry-run",
-      description = "Only show which servers would be restarted, and which clients would wait.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
   @Option(
       names = "--yes",
@@ -92,7 +91,7 @@ final class UpgradeHostCommand extends ShellCommand {
             .toList();
     List<String> names = outdated.stream().map(ServerRecord::name).toList();
     UsedDisks used = client.servers().usedDisks(outdated, UsedDisks.Outage.RESTART);
-    if (!dryRun) {
+    if (!dryRun.isSet()) {
       if (!yes) new Confirmation(shell).disconnect(used, "upgrade " + group.node());
       local.up(
           GroupOptions.DEFAULT,
@@ -102,7 +101,7 @@ final class UpgradeHostCommand extends ShellCommand {
     }
     print(
         new Upgraded(group.node(), Version.software(), names, used.lines(), otherHosts(group, all)),
-        done -> text(done, dryRun));
+        done -> text(done, dryRun.isSet()));
     return 0;
   }
 

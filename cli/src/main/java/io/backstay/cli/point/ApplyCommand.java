@@ -28,11 +28,11 @@ public final class ApplyCommand extends VolumeCommand {
   public Integer call() throws Exception {
     WhichPoint which = point.which(shell);
     which.requireNamed();
-    ChosenPoint chosen = shell.client().points().findAt(volume, which, options.archive);
+    ChosenPoint chosen = shell.client().points().findAt(volume, which, options.archive.name());
     long gid = chosen.point().gid();
     shell.note("up to " + chosen.words());
     // Pass the gid, so that exactly the points that the user confirmed are removed.
-    var input = new ApplyWorkflow.Input(volume, gid, null, null, null, options.archive);
+    var input = new ApplyWorkflow.Input(volume, gid, null, null, null, options.archive.name());
     return options.run(
         shell, new Work.Apply(gid, Optional.empty()), input, "all points before gid " + gid);
   }

@@ -58,8 +58,8 @@ public class BackupCommand extends ShellCommand {
     String names = String.join(",", volumes);
     if (!Names.isSeveral(names)) return run(input(names), options.stay());
     Map<String, Object> with = new TreeMap<>();
-    if (options.rateLimit != null) with.put("rateLimit", options.rateLimit);
-    if (options.archive != null) with.put("archive", options.archive);
+    if (options.rateLimit.rate() != null) with.put("rateLimit", options.rateLimit.rate());
+    if (options.archive.name() != null) with.put("archive", options.archive.name());
     return run(
         new ForEachVolumeWorkflow.Input(names, batchType(), with, atOnce.number().orElse(null)),
         options.stay());
@@ -75,9 +75,10 @@ public class BackupCommand extends ShellCommand {
   }
 
   RunInput<?> input(String volume) throws RefusedException, IOException, InterruptedException {
-    var hash = new HashBackupWorkflow.Input(volume, options.rateLimit, options.archive);
-    return shell.client().points().of(volume, options.archive).isEmpty()
-        ? new FullBackupWorkflow.Input(volume, options.rateLimit, options.archive)
+    var hash =
+        new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
+    return shell.client().points().of(volume, options.archive.name()).isEmpty()
+        ? new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name())
         : hash;
   }
 
@@ -103,7 +104,7 @@ public class BackupCommand extends ShellCommand {
 
     @Override
     RunInput<?> input(String volume) {
-      return new FullBackupWorkflow.Input(volume, options.rateLimit, options.archive);
+      return new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
     }
   }
 
@@ -117,7 +118,7 @@ public class BackupCommand extends ShellCommand {
 
     @Override
     RunInput<?> input(String volume) {
-      return new HashBackupWorkflow.Input(volume, options.rateLimit, options.archive);
+      return new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
     }
   }
 }

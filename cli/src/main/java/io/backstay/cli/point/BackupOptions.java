@@ -1,22 +1,19 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOption;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.RateLimitOption;
 import io.backstay.cli.command.RunPrinter;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 
 final class BackupOptions {
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
-  @Option(
-      names = "--rate-limit",
-      paramLabel = "RATE",
-      description = "Maximum rate: 100MiB/s, 20MB/s, or a number of bytes per second.")
-  String rateLimit;
+  @Mixin RateLimitOption rateLimit;
 
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-  String archive;
+  @Mixin ArchiveOption archive;
 
   RunPrinter.Stay stay() {
-    return RunPrinter.Stay.of(detach);
+    return detach.stay();
   }
 }

@@ -1,9 +1,11 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOption;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.GroupClient;
@@ -74,12 +76,11 @@ public final class ExportCommands {
         description = "Name of the export. Default: NAME-GID, or NAME-GID-rw if it is writable.")
     private String name;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-    private String archive;
+    @Mixin private ArchiveOption archive;
 
     @Override
     public Integer call() throws Exception {
-      FoundPoint found = point.find(shell, volume, archive);
+      FoundPoint found = point.find(shell, volume, archive.name());
       ExportClient.Opened opened = shell.client().exports().open(found, name, writable);
       String note = elsewhere(opened, shell.group());
       print(opened, _ -> text(opened, found.chosen()) + note);
@@ -112,14 +113,13 @@ public final class ExportCommands {
         description = "Name of the volume. Default: all volumes.")
     private String volume;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-    private String archive;
+    @Mixin private ArchiveOption archive;
 
     @Override
     public Integer call() throws Exception {
       GroupClient client = shell.client();
       Partial<List<ExportClient.Open>> open =
-          client.exports().list(Optional.ofNullable(volume), archive);
+          client.exports().list(Optional.ofNullable(volume), archive.name());
       Map<String, String> hosts =
           client.servers().all().stream()
               .collect(Collectors.toMap(ServerRecord::name, ServerRecord::node));
@@ -166,11 +166,9 @@ public final class ExportCommands {
     @Parameters(index = "1", paramLabel = "EXPORT", description = "Name of the export.")
     private String name;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-    private String archive;
+    @Mixin private ArchiveOption archive;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     /**
      * Retries, because an archive that keeps crashing on an export is up only briefly (rule G6).
@@ -201,10 +199,10 @@ public final class ExportCommands {
     private int close(Confirmation consent)
         throws RefusedException, IOException, InterruptedException {
       ExportClient exports = shell.client().exports();
-      ExportClient.Open open = exports.find(volume, name, archive);
+      ExportClient.Open open = exports.find(volume, name, archive.name());
       String disk = "the export %s of %s".formatted(open.name(), volume);
-      if (!yes) consent.disconnect(UsedDisks.of(disk, open.clients()), "close " + disk);
-      if (!yes && open.writable()) consent.ask(volume, "the changes in " + disk);
+      if (!yes.isSet()) consent.disconnect(UsedDisks.of(disk, open.clients()), "close " + disk);
+      if (!yes.isSet() && open.writable()) consent.ask(volume, "the changes in " + disk);
       exports.close(open.archive(), volume, open.name());
       Closed closed = new Closed(volume, open.name(), open.archive());
       shell.output().object(closed, () -> "%s: export %s is closed".formatted(volume, open.name()));

@@ -34,7 +34,7 @@ public final class MergeCommand extends VolumeCommand {
     if (gids.length != 2) throw new IllegalArgumentException("specify --between only once");
     long fromGid = gids[0];
     long toGid = gids[1];
-    var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive);
+    var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive.name());
     Work work = new Work.Merge(fromGid, toGid, Optional.empty());
     return options.run(shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
   }

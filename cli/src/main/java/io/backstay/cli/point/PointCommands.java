@@ -1,8 +1,10 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
@@ -16,6 +18,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code point list | delete | undelete}. */
@@ -95,14 +98,13 @@ public final class PointCommands {
     @Option(names = "--last", paramLabel = "N", description = "List only the newest N points.")
     private Integer last;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-    private String archive;
+    @Mixin private ArchiveOrBucketOption archive;
 
     @Override
     public Integer call() throws Exception {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
-      ArchivePoints from = shell.client().points().ofCopy(volume, archive);
+      ArchivePoints from = shell.client().points().ofCopy(volume, archive.name());
       List<String> aside = from.setAsideNames();
       ListPoints.Only which = snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY;
       Output.Pages<Point> pages = shell.output().new Pages<>(PointCommands::table);
@@ -137,14 +139,13 @@ public final class PointCommands {
         description = "Generation id of the point.")
     private long gid;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     public Integer call() throws Exception {
       var input = new DeletePointWorkflow.Input(volume, gid);
       shell.client().runs().requireAvailable();
-      if (!yes)
+      if (!yes.isSet())
         new Confirmation(shell).ask(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
     }

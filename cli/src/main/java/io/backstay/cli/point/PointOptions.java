@@ -13,11 +13,6 @@ import picocli.CommandLine.Option;
 
 /** Options shared by all commands that select a point. */
 public final class PointOptions {
-  /** The description of the option {@code --archive}. */
-  public static final String ARCHIVE = "Use this archive instead of the primary archive.";
-
-  /** For the commands that also work on a bucket. */
-  public static final String COPY = "Use this archive or bucket instead of the primary archive.";
 
   @ArgGroup private Which which = new Which();
 

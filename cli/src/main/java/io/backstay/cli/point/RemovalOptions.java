@@ -1,34 +1,33 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOption;
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.point.RemovalPreview;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.workflow.core.RunInput;
 import java.io.IOException;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Shared by {@code merge} and {@code apply}: lists the points, confirms, and starts the run. */
 final class RemovalOptions {
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-  String archive;
+  @Mixin ArchiveOption archive;
 
-  @Option(
-      names = "--dry-run",
-      description = "Show which points would be destroyed. Changes nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
   @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
   private long listFrom;
 
-  @Option(names = "--yes", description = "Do not ask for confirmation.")
-  private boolean yes;
+  @Mixin private YesOption yes;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   /**
    * Shows which points will be removed, asks for confirmation, and starts the run.
@@ -39,19 +38,19 @@ final class RemovalOptions {
       throws RefusedException, IOException, InterruptedException {
     GroupClient client = shell.client();
     RemovalPreview removal =
-        client.points().previewRemoval(input.volume(), archive, work, listFrom);
-    if (dryRun) {
+        client.points().previewRemoval(input.volume(), archive.name(), work, listFrom);
+    if (dryRun.isSet()) {
       shell.output().object(removal, new RemovalText(removal)::text);
       return 0;
     }
     shell.output().say(new RemovalText(removal).text());
-    if (!yes)
+    if (!yes.isSet())
       new Confirmation(shell)
           .ask(
               removal.volume(),
               "%d points of %s on %s, %s"
                   .formatted(
                       removal.summary().removed(), removal.volume(), removal.archive(), which));
-    return new RunPrinter(shell).print(client.runs().start(input), RunPrinter.Stay.of(detach));
+    return new RunPrinter(shell).print(client.runs().start(input), detach.stay());
   }
 }

@@ -68,13 +68,13 @@ public final class ReplicateCommand extends VolumeCommand {
         new ReplicateWorkflow.Input(
             volume,
             to,
-            options.archive,
-            options.rateLimit,
+            options.archive.name(),
+            options.rateLimit.rate(),
             startAt,
             seed,
             merge ? true : null,
             point.isGiven() ? point.which(shell) : null);
-    new DownloadNote(shell).before(volume, options.archive, input.which());
+    new DownloadNote(shell).before(volume, options.archive.name(), input.which());
     return run(input, options.stay());
   }
 }

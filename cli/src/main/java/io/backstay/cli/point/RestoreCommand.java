@@ -1,11 +1,15 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOption;
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.OwnMount;
+import io.backstay.cli.command.RateLimitOption;
 import io.backstay.cli.command.ResultTexts;
-import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.convert.FileProgress;
 import io.backstay.client.connection.DryRunObstacles;
 import io.backstay.client.connection.NoOperatorKeyException;
@@ -74,8 +78,7 @@ public final class RestoreCommand extends VolumeCommand {
     private boolean inPlace;
   }
 
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
-  private String archive;
+  @Mixin private ArchiveOption archive;
 
   @Option(
       names = "--overwrite",
@@ -90,18 +93,11 @@ public final class RestoreCommand extends VolumeCommand {
               + " takes time if the file system does not support reflinks.")
   private boolean discard;
 
-  @Option(
-      names = "--dry-run",
-      description =
-          "Show which point would be restored and what the target currently contains. Changes"
-              + " nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
-  @Option(names = "--yes", description = "Do not ask for confirmation.")
-  private boolean yes;
+  @Mixin private YesOption yes;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Option(
       names = "--direct",
@@ -109,31 +105,31 @@ public final class RestoreCommand extends VolumeCommand {
           "With --to: restore straight from an archive, without Temporal and the catalog. This is the default while Temporal is not available. If the command is interrupted, repeat it.")
   private boolean direct;
 
-  @Option(
-      names = "--rate-limit",
-      paramLabel = "RATE",
-      description = "Maximum rate, such as 100MiB/s.")
-  private String rateLimit;
+  @Mixin private RateLimitOption rateLimit;
 
   @Override
   public Integer call() throws Exception {
     WhichPoint which =
         point.which(shell); // Evaluated only once, so that "now" means the same moment everywhere.
-    if (direct && (where.inPlace || detach))
+    if (direct && (where.inPlace || detach.isSet()))
       throw new IllegalArgumentException("--direct cannot be combined with --in-place or --detach");
     if (where.inPlace) return inPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
     input(which, where.to); // Validates the options.
     if (shell.group().isOfOperator() && where.to.startsWith("/")) return toThisMachine(which);
     String to = shell.group().place(where.to);
-    if (!dryRun && !detach && (direct || isWithoutRuns())) return withoutRun(which, to);
-    if (dryRun || (overwrite && !yes)) {
+    if (!dryRun.isSet() && !detach.isSet() && (direct || isWithoutRuns()))
+      return withoutRun(which, to);
+    if (dryRun.isSet() || (overwrite && !yes.isSet())) {
       preview(
-          shell.client().points().previewRestore(volume, which, archive, Place.parse("target", to)),
+          shell
+              .client()
+              .points()
+              .previewRestore(volume, which, archive.name(), Place.parse("target", to)),
           to);
-      if (dryRun) return 0;
+      if (dryRun.isSet()) return 0;
     }
-    return run(input(which, to), RunPrinter.Stay.of(detach));
+    return run(input(which, to), detach.stay());
   }
 
   /** Whether no run can be started, because Temporal or its host is down. */
@@ -170,7 +166,7 @@ public final class RestoreCommand extends VolumeCommand {
                 + "This restore comes straight from an archive, and is not a durable run: if it is interrupted, repeat the command");
     if (isLocal && (overwrite || !shell.localGroup().connection().operator().exist()))
       return toFile(
-          which, Path.of(place.path()), shell.localGroup().prepareReading(volume, archive));
+          which, Path.of(place.path()), shell.localGroup().prepareReading(volume, archive.name()));
     RestoreWorkflow.Result result;
     try (FileProgress progress = new FileProgress(shell)) {
       result =
@@ -185,7 +181,7 @@ public final class RestoreCommand extends VolumeCommand {
 
   /** Prints the effect of a dry run, or else asks for confirmation. */
   private void preview(RestoreEffect effect, String to) throws RefusedException, IOException {
-    if (dryRun) {
+    if (dryRun.isSet()) {
       print(effect, RestoreText::of);
       return;
     }
@@ -196,10 +192,10 @@ public final class RestoreCommand extends VolumeCommand {
 
   private int toThisMachine(WhichPoint which)
       throws RefusedException, IOException, InterruptedException {
-    if (detach)
+    if (detach.isSet())
       throw new IllegalArgumentException(
           "--detach requires a target on a host of the group: HOST:/path");
-    return toFile(which, Path.of(where.to), archive);
+    return toFile(which, Path.of(where.to), archive.name());
   }
 
   /** This process writes the file itself. */
@@ -208,11 +204,11 @@ public final class RestoreCommand extends VolumeCommand {
     LocalRestore restore =
         new LocalRestore(
             shell, shell.client().points().find(volume, which, from), shell.group().node(), file);
-    if (dryRun || (overwrite && !yes)) preview(restore.effect(), file.toString());
-    if (!dryRun)
+    if (dryRun.isSet() || (overwrite && !yes.isSet())) preview(restore.effect(), file.toString());
+    if (!dryRun.isSet())
       restore.run(
           overwrite ? ImageFile.Existing.REPLACE : ImageFile.Existing.REFUSE,
-          Rate.bytesPerSecond(rateLimit));
+          Rate.bytesPerSecond(rateLimit.rate()));
     return 0;
   }
 
@@ -225,22 +221,22 @@ public final class RestoreCommand extends VolumeCommand {
         which.maxGap(),
         to,
         overwrite,
-        rateLimit,
-        archive,
+        rateLimit.rate(),
+        archive.name(),
         null);
   }
 
   private int inPlace(WhichPoint which) throws RefusedException, IOException, InterruptedException {
-    if (overwrite || rateLimit != null)
+    if (overwrite || rateLimit.rate() != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
-    RestoreSourceWorkflow.Input input = inPlaceInput(which, archive);
+    RestoreSourceWorkflow.Input input = inPlaceInput(which, archive.name());
     Optional<LocalAttachment> attachment = shell.attachments().find(volume);
     Optional<Path> mounted =
         attachment.isPresent() ? attachment.get().ownMount() : Optional.empty();
-    if (dryRun || !yes) {
+    if (dryRun.isSet() || !yes.isSet()) {
       InPlaceEffect effect =
           shell.client().points().previewRestore(input, mounted.map(Path::toString));
-      if (dryRun) {
+      if (dryRun.isSet()) {
         print(effect, RestoreText::of);
         return 0;
       }
@@ -251,9 +247,7 @@ public final class RestoreCommand extends VolumeCommand {
       // for it.
       if (effect.away().isPresent()) input = inPlaceInput(which, effect.archive());
     }
-    return mounted.isPresent()
-        ? runUnmounted(input, attachment.get())
-        : run(input, RunPrinter.Stay.of(detach));
+    return mounted.isPresent() ? runUnmounted(input, attachment.get()) : run(input, detach.stay());
   }
 
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
@@ -263,12 +257,12 @@ public final class RestoreCommand extends VolumeCommand {
     attachment.release();
     int exit;
     try {
-      exit = run(input, RunPrinter.Stay.of(detach));
+      exit = run(input, detach.stay());
     } catch (RefusedException e) {
       attachment.remount(); // Unless data was overwritten, the old device still exists.
       throw e;
     }
-    if (!detach) attachment.remount();
+    if (!detach.isSet()) attachment.remount();
     return exit;
   }
 

@@ -1,11 +1,14 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.client.schedule.RetentionClient;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code retention set | apply}. */
@@ -37,15 +40,9 @@ public final class RetentionCommands {
         "nothing to remove: the volume has no policy or no points on this archive; for"
             + " examples, see: backstay retention set --help";
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-    private String archive;
+    @Mixin private ArchiveOrBucketOption archive;
 
-    @Option(
-        names = "--dry-run",
-        description =
-            "Show which points would be removed, and why the others are kept. Changes"
-                + " nothing.")
-    private boolean dryRun;
+    @Mixin private DryRunOption dryRun;
 
     @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
     private long listFrom;
@@ -54,11 +51,11 @@ public final class RetentionCommands {
     public Integer call() throws Exception {
 
       RetentionClient retention = shell.client().retention();
-      if (!dryRun)
+      if (!dryRun.isSet())
         return new RunPrinter(shell)
-            .print(retention.apply(volume, archive), RunPrinter.Stay.FOLLOW);
+            .print(retention.apply(volume, archive.name()), RunPrinter.Stay.FOLLOW);
       print(
-          retention.preview(volume, archive, listFrom),
+          retention.preview(volume, archive.name(), listFrom),
           preview -> preview.summary().hasNoPoints() ? NOTHING : new RemovalText(preview).table());
       return 0;
     }

@@ -1,5 +1,7 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.DailyTime;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
@@ -38,8 +41,7 @@ import picocli.CommandLine.Option;
       "  backstay retention set vol0 --keep-all"
     })
 public final class SetRetentionCommand extends VolumeCommand {
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-  private String archive;
+  @Mixin private ArchiveOrBucketOption archive;
 
   @Option(names = "--keep-last", paramLabel = "N", description = "The newest N points.")
   private int last;
@@ -106,10 +108,7 @@ public final class SetRetentionCommand extends VolumeCommand {
               + " time zone.")
   private String zone;
 
-  @Option(
-      names = "--dry-run",
-      description = "List the points that this policy would remove and keep. Changes nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
   @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
   private long listFrom;
@@ -118,13 +117,13 @@ public final class SetRetentionCommand extends VolumeCommand {
   public Integer call() throws Exception {
     Optional<RetentionPolicy> policy = policy();
     RetentionClient retention = shell.client().retention();
-    if (dryRun)
+    if (dryRun.isSet())
       print(
-          retention.preview(volume, archive, policy.orElseThrow(), listFrom),
+          retention.preview(volume, archive.name(), policy.orElseThrow(), listFrom),
           preview -> new RemovalText(preview).table());
     else
       print(
-          retention.set(volume, archive, policy, listFrom, new RunPrinter(shell)),
+          retention.set(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
           stored -> text(stored.outcome(), volume, stored.run().result().archive()));
     return 0;
   }
@@ -133,7 +132,7 @@ public final class SetRetentionCommand extends VolumeCommand {
     if (all) {
       boolean hasCounts =
           IntStream.of(last, hourly, daily, weekly, monthly, yearly).anyMatch(n -> n != 0);
-      if (hasCounts || within != null || lock != null || dryRun)
+      if (hasCounts || within != null || lock != null || dryRun.isSet())
         throw new IllegalArgumentException(
             "--keep-all cannot be combined with other --keep options, --lock or --dry-run");
       return Optional.empty();

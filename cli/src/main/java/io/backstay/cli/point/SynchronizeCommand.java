@@ -1,9 +1,11 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.RateLimitOption;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code synchronize}: sends a volume's log to an additional archive. */
@@ -28,19 +30,13 @@ public final class SynchronizeCommand extends VolumeCommand {
   @Option(names = "--stop", description = "Stop the continuous backup to this archive.")
   private boolean stop;
 
-  @Option(
-      names = "--rate-limit",
-      paramLabel = "RATE",
-      description =
-          "Maximum rate of the replication: 100MiB/s, 20MB/s, or a number of bytes per second.")
-  private String rateLimit;
+  @Mixin private RateLimitOption rateLimit;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Override
   public Integer call() throws Exception {
-    var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit);
-    return run(input, RunPrinter.Stay.of(detach));
+    var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit.rate());
+    return run(input, detach.stay());
   }
 }

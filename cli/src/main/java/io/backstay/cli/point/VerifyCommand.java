@@ -1,7 +1,8 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DownloadNote;
-import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.ServerPool;
 import io.backstay.wire.PoolFacts;
@@ -53,8 +54,7 @@ public final class VerifyCommand extends ShellCommand {
               + " of pools. Exit code 9: some data is still damaged.")
   private boolean full;
 
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-  private String archive;
+  @Mixin private ArchiveOrBucketOption archive;
 
   @Option(
       names = "--rate-limit",
@@ -62,8 +62,7 @@ public final class VerifyCommand extends ShellCommand {
       description = "For --source: maximum rate, such as 100MiB/s.")
   private String rateLimit;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Override
   public Integer call() throws Exception {
@@ -75,9 +74,9 @@ public final class VerifyCommand extends ShellCommand {
     if (rateLimit != null) throw new IllegalArgumentException("--rate-limit requires --source");
     VerifyRestoreWorkflow.Input input =
         new VerifyRestoreWorkflow.Input(
-            volume, which.gid(), which.at(), which.label(), which.maxGap(), archive);
-    new DownloadNote(shell).before(volume, archive, which);
-    return run(input, RunPrinter.Stay.of(detach));
+            volume, which.gid(), which.at(), which.label(), which.maxGap(), archive.name());
+    new DownloadNote(shell).before(volume, archive.name(), which);
+    return run(input, detach.stay());
   }
 
   private int scrub(WhichPoint which) throws Exception {
@@ -86,15 +85,15 @@ public final class VerifyCommand extends ShellCommand {
           "--full reads all points, so it cannot be combined with --source, --rate-limit, --gid,"
               + " --at, --label or --max-gap");
     if (volume == null) notePools();
-    return run(new VerifyAllWorkflow.Input(volume, archive), RunPrinter.Stay.of(detach));
+    return run(new VerifyAllWorkflow.Input(volume, archive.name()), detach.stay());
   }
 
   /** "No damage" says nothing about shards that were not there to be read. */
   private void notePools() throws Exception {
     for (ServerPool pool : shell.client().pools().all().value()) {
       PoolFacts.State state = pool.facts().state();
-      if (state == PoolFacts.State.HEALTHY || (archive != null && !archive.equals(pool.archive())))
-        continue;
+      if (state == PoolFacts.State.HEALTHY
+          || (archive.name() != null && !archive.name().equals(pool.archive()))) continue;
       shell.note(
           "%s; %s; see: backstay disk status %s"
               .formatted(
@@ -111,7 +110,6 @@ public final class VerifyCommand extends ShellCommand {
       throw new IllegalArgumentException(
           "--source compares the volume's current data, so it cannot be combined with --gid,"
               + " --at, --label or --max-gap");
-    return run(
-        new VerifySourceWorkflow.Input(volume, archive, rateLimit), RunPrinter.Stay.of(detach));
+    return run(new VerifySourceWorkflow.Input(volume, archive.name(), rateLimit), detach.stay());
   }
 }

@@ -1,10 +1,12 @@
 package io.backstay.cli.pool;
 
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.PoolText;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.Partial;
 import io.backstay.client.run.RunHandle;
 import io.backstay.client.server.PoolClient;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -80,11 +83,10 @@ public final class DiskCommands {
 
   /** A command that changes a disk and follows the repair. */
   abstract static class Change extends OneDisk {
-    @Option(names = "--detach", description = "Start the run and return immediately.")
-    private boolean detach;
+    @Mixin private DetachOption detach;
 
     final int follow(RunHandle<?> run) throws RefusedException, IOException, InterruptedException {
-      return new RunPrinter(shell).print(run, RunPrinter.Stay.of(detach));
+      return new RunPrinter(shell).print(run, detach.stay());
     }
   }
 
@@ -107,8 +109,7 @@ public final class DiskCommands {
         description = "Give up the disk although it works. Needed with --yes.")
     private boolean mayBeHealthy;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     public Integer call() throws Exception {
@@ -118,10 +119,11 @@ public final class DiskCommands {
       boolean isHealthy = client.facts(archive).isHealthy(disk);
       String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
-      if (!yes)
+      if (!yes.isSet())
         new Confirmation(shell)
             .ask(archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
-      return follow(client.fail(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes));
+      return follow(
+          client.fail(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes.isSet()));
     }
   }
 

@@ -1,5 +1,7 @@
 package io.backstay.cli.pool;
 
+import io.backstay.cli.command.ArchiveOption;
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
@@ -15,7 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code object list | verify | repair}. */
@@ -44,15 +46,13 @@ public final class ObjectCommands {
         description = "One file of a volume, or a volume's name for all its files.")
     String object;
 
-    @Option(
-        names = "--archive",
-        paramLabel = "SERVER",
-        description = "The archive with the pool. Default: the volume's primary archive.")
-    private String archive;
+    @Mixin private ArchiveOption archive;
 
     final String archive() throws RefusedException, IOException, InterruptedException {
       String volume = PoolNames.volumeOf(PoolNames.object(object));
-      return archive != null ? archive : shell.client().volumes().record(volume).primary();
+      return archive.name() != null
+          ? archive.name()
+          : shell.client().volumes().record(volume).primary();
     }
   }
 
@@ -84,13 +84,11 @@ public final class ObjectCommands {
 
   /** A command that reads all shards. */
   abstract static class Check extends Files {
-    @Option(names = "--detach", description = "Start the run and return immediately.")
-    private boolean detach;
+    @Mixin private DetachOption detach;
 
     final int follow(CheckObjectsWorkflow.Input input)
         throws RefusedException, IOException, InterruptedException {
-      return new RunPrinter(shell)
-          .print(shell.client().pools().check(input), RunPrinter.Stay.of(detach));
+      return new RunPrinter(shell).print(shell.client().pools().check(input), detach.stay());
     }
   }
 

@@ -1,9 +1,11 @@
 package io.backstay.cli.run;
 
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.recovery.RecoveryClient;
@@ -22,6 +24,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -180,8 +183,7 @@ public final class RunCommands {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     public Integer call() throws Exception {
@@ -191,7 +193,7 @@ public final class RunCommands {
 
     private int approveLoss(RecoverWorkflow.Question question)
         throws RefusedException, IOException, InterruptedException {
-      if (!yes) {
+      if (!yes.isSet()) {
         shell.output().say(question.finding());
         new Confirmation(shell).ask(question.volume(), question.loses());
       }
@@ -206,7 +208,7 @@ public final class RunCommands {
       RunClient.Unapproved waiting = runs.previewApproval(id);
       RunInput<?> input = waiting.input();
       shell.output().say(input.summary());
-      if (input.needsGrant() && !yes)
+      if (input.needsGrant() && !yes.isSet())
         new Confirmation(shell).ask(input.volume(), "data of " + input.volume());
       print(
           runs.approve(waiting),
@@ -250,15 +252,14 @@ public final class RunCommands {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
 
-    @Option(names = "--detach", description = "Return at once.")
-    private boolean detach;
+    @Mixin private DetachOption detach;
 
     @Override
     public Integer call() throws Exception {
       RunClient runs = shell.client().runs();
       RunClient.Ended cancelled = runs.cancel(id, shell::note);
       print(
-          detach
+          detach.isSet()
               ? cancelled
               : runs.awaitCancellation(cancelled, note -> shell.output().say(Quantity.times(note))),
           Cancel::text);

@@ -1,12 +1,14 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.worker.DrainPreview;
 import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -42,16 +44,14 @@ public final class DrainServerCommand extends ShellCommand {
               + " on that server. Volumes without another copy get a new full backup.")
   private boolean acceptGap;
 
-  @Option(names = "--dry-run", description = "Only show the first step for each volume.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
-  @Option(names = "--detach", description = "Start the run and return immediately.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Override
   public Integer call() throws Exception {
     var input = new DrainWorkflow.Input(server, to, acceptGap);
-    if (!dryRun) return run(input, RunPrinter.Stay.of(detach));
+    if (!dryRun.isSet()) return run(input, detach.stay());
     List<DrainPreview> previews = shell.client().servers().previewDrain(input);
     shell.output().list(previews, () -> text(previews));
     return 0;

@@ -1,7 +1,8 @@
 package io.backstay.cli.vm;
 
 import io.backstay.cli.command.Confirmation;
-import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.DetachOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.LocalTime;
 import io.backstay.cli.terminal.Quantity;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -112,18 +114,14 @@ final class RestoreVmCommand extends ShellCommand {
       description = "Start the VM immediately. Its data is copied while it runs.")
   private boolean starts;
 
-  @Option(
-      names = "--dry-run",
-      description = "Check the host and show what would be restored. Change nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
   @Option(
       names = "--yes",
       description = "Approve host devices, paths and QEMU arguments, or a copy, without asking.")
   private boolean yes;
 
-  @Option(names = "--detach", description = "Start the restore and return without waiting for it.")
-  private boolean detach;
+  @Mixin private DetachOption detach;
 
   @Override
   public Integer call() throws Exception {
@@ -144,7 +142,7 @@ final class RestoreVmCommand extends ShellCommand {
             Optional.ofNullable(format),
             devices);
     MachineRestore.Prepared prepared = shell.client().machines().previewRestore(request);
-    if (dryRun) {
+    if (dryRun.isSet()) {
       MachinePreview preview =
           prepared
               .preview()
@@ -157,7 +155,7 @@ final class RestoreVmCommand extends ShellCommand {
     confirm(questions(prepared));
     if (prepared.replaces().isPresent())
       shell.client().runs().terminate(prepared.input().workflowId());
-    return run(prepared.input(), RunPrinter.Stay.of(detach));
+    return run(prepared.input(), detach.stay());
   }
 
   private static String text(MachineRestore.Prepared prepared, MachinePreview preview) {

@@ -2,9 +2,11 @@ package io.backstay.cli.volume;
 
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.DryRun;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.DryRunObstacles;
 import io.backstay.client.volume.ClearEffect;
@@ -14,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code volume delete}. */
@@ -38,20 +41,16 @@ public final class DeleteVolumeCommand extends VolumeCommand {
               + " the log cannot be written to the data device, the writes in the log are lost.")
   private boolean deleteData;
 
-  @Option(
-      names = "--dry-run",
-      description = "Show what would be deleted and what would be kept. Changes nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
-  @Option(names = "--yes", description = "Do not ask for confirmation.")
-  private boolean yes;
+  @Mixin private YesOption yes;
 
   @Override
   public Integer call() throws Exception {
     var input = new ClearVolumeWorkflow.Input(volume, deleteData, null);
     GroupClient client = shell.client();
     ClearEffect effect = client.volumes().previewClear(input);
-    if (dryRun) {
+    if (dryRun.isSet()) {
       print(effect, DeleteVolumeCommand::text);
       return 0;
     }
@@ -59,7 +58,7 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     client.runs().requireAvailable();
     shell.output().say(text(effect));
     String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
-    if (!yes) new Confirmation(shell).ask(volume, what);
+    if (!yes.isSet()) new Confirmation(shell).ask(volume, what);
     String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
     print(
         new RunPrinter(shell).follow(client.runs().start(input)),

@@ -3,6 +3,7 @@ package io.backstay.cli.volume;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.DryRunObstacles;
 import io.backstay.model.Refusal;
@@ -12,7 +13,7 @@ import io.backstay.workflow.volume.ClearVolumePlan;
 import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.io.IOException;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 
 /** {@code volume retire}. */
 @Command(
@@ -23,8 +24,7 @@ import picocli.CommandLine.Option;
     },
     footer = "  backstay volume retire vol0")
 final class RetireVolumeCommand extends VolumeCommand {
-  @Option(names = "--yes", description = "Do not ask for confirmation.")
-  private boolean yes;
+  @Mixin private YesOption yes;
 
   @Override
   public Integer call() throws Exception {
@@ -33,7 +33,7 @@ final class RetireVolumeCommand extends VolumeCommand {
     ClearVolumePlan.requireRetirable(client.volumes().record(volume));
     DryRunObstacles.requireNone(client.volumes().previewClear(input).obstacles());
     client.runs().requireAvailable();
-    if (!yes) confirm();
+    if (!yes.isSet()) confirm();
     print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
     return 0;
   }

@@ -3,6 +3,7 @@ package io.backstay.cli.volume;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.volume.Serving;
 import io.backstay.model.RefusedException;
@@ -10,6 +11,7 @@ import java.io.IOException;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code volume stop | start | reset | accept-loss}: control how a logged volume is served. */
@@ -86,13 +88,12 @@ abstract sealed class ServingCommands extends VolumeCommand {
               + " volume does not change. Asks you to type the volume's name.",
       footer = "  backstay volume reset vol0")
   static final class Reset extends ServingCommands {
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     Serving.Served change(Serving serving)
         throws RefusedException, IOException, InterruptedException {
-      if (!yes)
+      if (!yes.isSet())
         new Confirmation(shell)
             .ask(
                 volume,
@@ -109,13 +110,12 @@ abstract sealed class ServingCommands extends VolumeCommand {
               + " tells you to. Asks you to type the volume's name.",
       footer = "  backstay volume accept-loss vol0")
   static final class Accept extends ServingCommands {
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     Serving.Served change(Serving serving)
         throws RefusedException, IOException, InterruptedException {
-      if (!yes)
+      if (!yes.isSet())
         new Confirmation(shell)
             .ask(
                 volume,
