@@ -538,7 +538,7 @@ class CommandsIT {
   }
 
   @Test
-  @Order(13)
+  @Order(14)
   void aBackupIsFullOnlyIfTheVolumeHasNoPoint() throws IOException {
     for (String volume : List.of("auto0", "auto1")) {
       Path disk = Files.write(directory.resolve(volume + ".img"), new byte[1 << 20]);
