@@ -182,7 +182,7 @@ class PoolProblemsTest {
       delimiter = '|',
       textBlock =
           """
-          HHHHHH | a0 a1 | heal vol0 --archive a0
+          HHHHHH | a0 a1 | repair start vol0 --archive a0
           HHHHHH | a0    | by hand, backup full vol0
           HHHHHM | a0 a1 | by hand,
           """)
