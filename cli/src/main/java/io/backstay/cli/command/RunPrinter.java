@@ -22,12 +22,7 @@ public record RunPrinter(Shell shell) implements Follower {
   /** Whether the command waits for the run to finish. */
   public enum Stay {
     FOLLOW,
-    DETACH;
-
-    /** Chooses based on the {@code --detach} option. */
-    public static Stay of(boolean detach) {
-      return detach ? DETACH : FOLLOW;
-    }
+    DETACH
   }
 
   /**
@@ -58,6 +53,11 @@ public record RunPrinter(Shell shell) implements Follower {
     shell
         .output()
         .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
+    return exitCode(run);
+  }
+
+  /** A run can complete without achieving everything. */
+  public static int exitCode(Completed<?> run) {
     return switch (run.result()) {
       case RecoverGroupWorkflow.Result result when result.needsOperator() -> Failure.EXIT_FINDINGS;
       case VerifySourceWorkflow.Result result when !result.proven() -> Failure.EXIT_PARTIAL;

@@ -1,8 +1,10 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
@@ -16,12 +18,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code point list | delete}. */
+/** {@code point list | delete | undelete}. */
 @Command(
     name = "point",
-    description = "List and delete restorable points.",
+    description = "List, delete and undelete restorable points.",
     footer = "  backstay point list vol0")
 public final class PointCommands {
   private PointCommands() {}
@@ -29,7 +32,8 @@ public final class PointCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new PointCommands())
         .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Delete().in(shell));
+        .addSubcommand(new Delete().in(shell))
+        .addSubcommand(new Undelete().in(shell));
   }
 
   public static String table(List<Point> points) {
@@ -94,14 +98,13 @@ public final class PointCommands {
     @Option(names = "--last", paramLabel = "N", description = "List only the newest N points.")
     private Integer last;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-    private String archive;
+    @Mixin private ArchiveOrBucketOption archive;
 
     @Override
     public Integer call() throws Exception {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
-      ArchivePoints from = shell.client().points().ofCopy(volume, archive);
+      ArchivePoints from = shell.client().points().ofCopy(volume, archive.name());
       List<String> aside = from.setAsideNames();
       ListPoints.Only which = snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY;
       Output.Pages<Point> pages = shell.output().new Pages<>(PointCommands::table);
@@ -115,7 +118,7 @@ public final class PointCommands {
     private static String also(String archive, List<String> aside) {
       return aside.stream()
           .map(name ->
-              "quarantined copy with diverged data; to list its points: backstay point list %1$s --archive %2$s (to delete it: backstay volume clear %1$s)"
+              "quarantined copy with diverged data; to list its points: backstay point list %1$s --archive %2$s (to delete it: backstay volume delete %1$s)"
                   .formatted(name, archive))
           .collect(Collectors.joining("\n"));
     }
@@ -125,7 +128,7 @@ public final class PointCommands {
       name = "delete",
       description =
           "Delete one point. The newest point and points in use cannot be deleted. For 7"
-              + " days, 'backstay undelete' can recover the deleted point. Asks you to type the"
+              + " days, 'backstay point undelete' can recover the deleted point. Asks you to type the"
               + " volume's name.",
       footer = "  backstay point delete vol0 --gid 3")
   public static final class Delete extends VolumeCommand {
@@ -136,16 +139,38 @@ public final class PointCommands {
         description = "Generation id of the point.")
     private long gid;
 
-    @Option(names = "--yes", description = "Do not ask for confirmation.")
-    private boolean yes;
+    @Mixin private YesOption yes;
 
     @Override
     public Integer call() throws Exception {
       var input = new DeletePointWorkflow.Input(volume, gid);
       shell.client().runs().requireAvailable();
-      if (!yes)
+      if (!yes.isSet())
         new Confirmation(shell).ask(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
+    }
+  }
+
+  @Command(
+      name = "undelete",
+      description =
+          "Recover a deleted point. This is possible for 7 days, unless the archive's disk fills"
+              + " up first.",
+      footer = {"  backstay volume list --deleted", "  backstay point undelete vol0 --gid 3"})
+  static final class Undelete extends VolumeCommand {
+    @Option(
+        names = "--gid",
+        required = true,
+        paramLabel = "G",
+        description = "Generation id of the point.")
+    private long gid;
+
+    @Override
+    public Integer call() throws Exception {
+      print(
+          shell.client().points().undelete(volume, gid),
+          result -> "%s: point %d was recovered on %s".formatted(volume, gid, result.archive()));
+      return 0;
     }
   }
 }

@@ -1,5 +1,7 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.DailyTime;
@@ -16,9 +18,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code retain set NAME}: stores a policy and makes sure that a schedule applies it (rule G4). */
+/**
+ * {@code retention set NAME}: stores a policy and makes sure that a schedule applies it (rule G4).
+ */
 @Command(
     name = "set",
     description = {
@@ -30,14 +35,13 @@ import picocli.CommandLine.Option;
           + " policy replaces another one, points kept by the old policy remain for 7 more days."
     },
     footer = {
-      "  backstay retain set vol0 --keep-within 2d --keep-hourly 48 --keep-daily 14"
+      "  backstay retention set vol0 --keep-within 2d --keep-hourly 48 --keep-daily 14"
           + " --keep-monthly 12",
-      "  backstay retain set vol0 --keep-daily 14 --lock 30d --dry-run",
-      "  backstay retain set vol0 --keep-all"
+      "  backstay retention set vol0 --keep-daily 14 --lock 30d --dry-run",
+      "  backstay retention set vol0 --keep-all"
     })
 public final class SetRetentionCommand extends VolumeCommand {
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
-  private String archive;
+  @Mixin private ArchiveOrBucketOption archive;
 
   @Option(names = "--keep-last", paramLabel = "N", description = "The newest N points.")
   private int last;
@@ -104,10 +108,7 @@ public final class SetRetentionCommand extends VolumeCommand {
               + " time zone.")
   private String zone;
 
-  @Option(
-      names = "--dry-run",
-      description = "List the points that this policy would remove and keep. Changes nothing.")
-  private boolean dryRun;
+  @Mixin private DryRunOption dryRun;
 
   @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
   private long listFrom;
@@ -116,13 +117,13 @@ public final class SetRetentionCommand extends VolumeCommand {
   public Integer call() throws Exception {
     Optional<RetentionPolicy> policy = policy();
     RetentionClient retention = shell.client().retention();
-    if (dryRun)
+    if (dryRun.isSet())
       print(
-          retention.preview(volume, archive, policy.orElseThrow(), listFrom),
+          retention.preview(volume, archive.name(), policy.orElseThrow(), listFrom),
           preview -> new RemovalText(preview).table());
     else
       print(
-          retention.set(volume, archive, policy, listFrom, new RunPrinter(shell)),
+          retention.set(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
           stored -> text(stored.outcome(), volume, stored.run().result().archive()));
     return 0;
   }
@@ -131,7 +132,7 @@ public final class SetRetentionCommand extends VolumeCommand {
     if (all) {
       boolean hasCounts =
           IntStream.of(last, hourly, daily, weekly, monthly, yearly).anyMatch(n -> n != 0);
-      if (hasCounts || within != null || lock != null || dryRun)
+      if (hasCounts || within != null || lock != null || dryRun.isSet())
         throw new IllegalArgumentException(
             "--keep-all cannot be combined with other --keep options, --lock or --dry-run");
       return Optional.empty();
@@ -178,12 +179,12 @@ public final class SetRetentionCommand extends VolumeCommand {
           .ifPresent(at ->
               lines.add("  the first run is at %s; the schedule then runs daily".formatted(at)));
     lines.add(
-        "  to see which points the next run removes: backstay retain %s --archive %s --dry-run"
+        "  to see which points the next run removes: backstay retention apply %s --archive %s --dry-run"
             .formatted(volume, archive));
     String options = outcome.retention().flatMap(CopyRetention::policy).orElse("--help");
     for (String other : outcome.withoutPolicy())
       lines.add(
-          "  the copy on %2$s has no policy and keeps all points; to set the same policy there: backstay retain set %1$s --archive %2$s %3$s"
+          "  the copy on %2$s has no policy and keeps all points; to set the same policy there: backstay retention set %1$s --archive %2$s %3$s"
               .formatted(volume, other, options));
     return lines;
   }

@@ -1,0 +1,212 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.ArchiveOption;
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.YesOption;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.GroupClient;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.point.ExportClient;
+import io.backstay.client.point.FoundPoint;
+import io.backstay.client.server.UsedDisks;
+import io.backstay.host.group.GroupFile;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.wire.UnreachableException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code export open | list | close}. */
+@Command(
+    name = "export",
+    description = "Serve points over NBD without copying them.",
+    footer = {"  backstay export open vol0 --gid 7", "  backstay export list"})
+public final class ExportCommands {
+  private ExportCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new ExportCommands())
+        .addSubcommand(new Open().in(shell))
+        .addSubcommand(new ListAll().in(shell))
+        .addSubcommand(new Close().in(shell));
+  }
+
+  record Closed(String volume, String name, String archive) {}
+
+  @Command(
+      name = "open",
+      description =
+          "Serve a point of a volume over NBD, directly from the archive. Nothing is copied."
+              + " Default: the newest point. If this export is already open, its address is printed."
+              + " A point is not deleted while it is exported.",
+      footer = {
+        "  backstay export open vol0 --gid 7",
+        "  backstay export open vol0 --label before-upgrade",
+        "  backstay export open vol0 --at '2026-11-21 08:00' --writable --name rehearsal"
+      })
+  static final class Open extends VolumeCommand {
+    @Mixin private PointOptions point;
+
+    @Option(
+        names = "--writable",
+        description =
+            "Allow writes. The writes go to a separate file, which is deleted when the export"
+                + " is closed.")
+    private boolean writable;
+
+    @Option(
+        names = "--name",
+        paramLabel = "EXPORT",
+        description = "Name of the export. Default: NAME-GID, or NAME-GID-rw if it is writable.")
+    private String name;
+
+    @Mixin private ArchiveOption archive;
+
+    @Override
+    public Integer call() throws Exception {
+      FoundPoint found = point.find(shell, volume, archive.name());
+      ExportClient.Opened opened = shell.client().exports().open(found, name, writable);
+      String note = elsewhere(opened, shell.group());
+      print(opened, _ -> text(opened, found.chosen()) + note);
+      return opened.trouble().isPresent() ? Failure.EXIT_FAILED : 0;
+    }
+
+    private static String text(ExportClient.Opened opened, ChosenPoint chosen) {
+      return "%s: %s%n%s"
+          .formatted(
+              opened.name(),
+              Quantity.times(chosen.words()),
+              opened
+                  .nbdUri()
+                  .orElse("not served: " + opened.trouble().orElse("the archive gave no reason")));
+    }
+
+    private static String elsewhere(ExportClient.Opened opened, GroupFile group) {
+      return group.has(opened.archive())
+              || opened.nbdUri().filter(uri -> uri.startsWith("nbd+unix:")).isEmpty()
+          ? ""
+          : "%nthis socket is on host %s and can be used only there".formatted(opened.host());
+    }
+  }
+
+  @Command(name = "list", description = "List open exports.", footer = "  backstay export list")
+  static final class ListAll extends ShellCommand {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "NAME",
+        description = "Name of the volume. Default: all volumes.")
+    private String volume;
+
+    @Mixin private ArchiveOption archive;
+
+    @Override
+    public Integer call() throws Exception {
+      GroupClient client = shell.client();
+      Partial<List<ExportClient.Open>> open =
+          client.exports().list(Optional.ofNullable(volume), archive.name());
+      Map<String, String> hosts =
+          client.servers().all().stream()
+              .collect(Collectors.toMap(ServerRecord::name, ServerRecord::node));
+      return print(
+          open,
+          all -> table(all, hosts),
+          "list the exports of " + (volume == null ? "the group" : volume));
+    }
+
+    private static String table(List<ExportClient.Open> open, Map<String, String> hosts) {
+      if (open.isEmpty()) return "no exports";
+      Table table =
+          new Table("export", "volume", "gid", "writable", "archive", "host", "since", "nbd");
+      for (ExportClient.Open one : open) {
+        table.row(
+            one.name(),
+            one.volume(),
+            one.gid(),
+            one.writable() ? "yes" : "no",
+            one.archive(),
+            hosts.get(one.archive()),
+            Quantity.time(one.since()),
+            one.trouble().or(one::nbdUri).orElse(null));
+      }
+      return table.toString();
+    }
+  }
+
+  @Command(
+      name = "close",
+      description =
+          "Close an export and delete any data written to it. Asks for confirmation if the"
+              + " export is writable or in use.",
+      footer = "  backstay export close vol0 rehearsal")
+  static final class Close extends ShellCommand {
+    /** Longer than the supervisor's delay before it restarts a server. */
+    private static final Duration CLOSE_WITHIN = Duration.ofSeconds(45);
+
+    private static final Duration TRY_EVERY = Duration.ofMillis(250);
+
+    @Parameters(index = "0", paramLabel = "NAME", description = "Name of the volume.")
+    private String volume;
+
+    @Parameters(index = "1", paramLabel = "EXPORT", description = "Name of the export.")
+    private String name;
+
+    @Mixin private ArchiveOption archive;
+
+    @Mixin private YesOption yes;
+
+    /**
+     * Retries, because an archive that keeps crashing on an export is up only briefly (rule G6).
+     */
+    @Override
+    public Integer call() throws Exception {
+      shell.client().volumes().record(volume);
+      long until = shell.time().nanos() + CLOSE_WITHIN.toNanos();
+      for (boolean isRetry = false; ; isRetry = true) {
+        try {
+          return close(new Confirmation(shell));
+        } catch (UnreachableException e) {
+          if (shell.time().nanos() - until > 0) throw e;
+        } catch (RefusedException e) {
+          if (e.refusal().code() != RefusalCode.UNREACHABLE || shell.time().nanos() - until > 0)
+            throw e;
+        }
+        if (!isRetry)
+          shell
+              .output()
+              .say(
+                  "backstay: an archive does not answer; retrying for up to %d s"
+                      .formatted(CLOSE_WITHIN.toSeconds()));
+        shell.time().sleep(TRY_EVERY);
+      }
+    }
+
+    private int close(Confirmation consent)
+        throws RefusedException, IOException, InterruptedException {
+      ExportClient exports = shell.client().exports();
+      ExportClient.Open open = exports.find(volume, name, archive.name());
+      String disk = "the export %s of %s".formatted(open.name(), volume);
+      if (!yes.isSet()) consent.disconnect(UsedDisks.of(disk, open.clients()), "close " + disk);
+      if (!yes.isSet() && open.writable()) consent.ask(volume, "the changes in " + disk);
+      exports.close(open.archive(), volume, open.name());
+      Closed closed = new Closed(volume, open.name(), open.archive());
+      shell.output().object(closed, () -> "%s: export %s is closed".formatted(volume, open.name()));
+      return 0;
+    }
+  }
+}

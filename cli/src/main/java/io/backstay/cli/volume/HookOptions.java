@@ -1,0 +1,94 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.device.Tools;
+import io.backstay.hook.Hooks;
+import io.backstay.hook.Hooks.Hook;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.server.ServerConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import picocli.CommandLine.Option;
+
+/** The options of {@code volume set} for hooks, which are stored on the storage server's host. */
+final class HookOptions {
+  @Option(
+      names = "--before-cut",
+      paramLabel = "LINE",
+      description =
+          "Shell command to run before the cut (the moment that a backup or snapshot captures),"
+              + " for example to flush a database. If the command fails, no backup is made.")
+  private String before;
+
+  @Option(
+      names = "--after-cut",
+      paramLabel = "LINE",
+      description =
+          "Shell command to run immediately after the cut, even if a step failed or the"
+              + " storage server was killed.")
+  private String after;
+
+  @Option(names = "--remove-hooks", description = "Remove both hooks.")
+  private boolean removes;
+
+  /** Changes the specified hooks, and returns the new setting. */
+  Hook apply(Shell shell, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    if (removes && (before != null || after != null))
+      throw new IllegalArgumentException("--remove-hooks cannot be combined with other options");
+    ProtectionRecord record = shell.client().volumes().record(volume);
+    Hooks hooks = hooks(shell, record);
+    Hook base = removes ? none(record) : find(hooks, record);
+    Hook changed =
+        new Hook(
+            volume,
+            record.device(),
+            before != null ? before : base.beforeCut(),
+            after != null ? after : base.afterCut());
+    hooks.set(changed);
+    return changed;
+  }
+
+  static Hook current(Shell shell, String volume)
+      throws IOException, RefusedException, InterruptedException {
+    ProtectionRecord record = shell.client().volumes().record(volume);
+    return find(hooks(shell, record), record);
+  }
+
+  private static Hook find(Hooks hooks, ProtectionRecord record) throws IOException {
+    return hooks.all().stream()
+        .filter(hook -> hook.volume().equals(record.volume()))
+        .findFirst()
+        .orElse(none(record));
+  }
+
+  private static Hook none(ProtectionRecord record) {
+    return new Hook(record.volume(), record.device(), "", "");
+  }
+
+  private static Hooks hooks(Shell shell, ProtectionRecord record)
+      throws IOException, RefusedException {
+    Path config = shell.layout().config(record.storage());
+    if (Files.exists(config))
+      return Hooks.of(new Tools(shell.path()), Path.of(ServerConfig.read(config).directory()));
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNSUPPORTED, "the volume's storage server is not on this host")
+            .attempted("access the backup hooks of " + record.volume())
+            .found(record.storage() + " is on another host")
+            .next("run this command on that host"));
+  }
+
+  static String text(Hook hook) {
+    if (hook.isEmpty()) return hook.volume() + ": no commands run before or after a backup's cut";
+    return "%s: before: %s%n%s: after: %s"
+        .formatted(hook.volume(), orNone(hook.beforeCut()), hook.volume(), orNone(hook.afterCut()));
+  }
+
+  private static String orNone(String line) {
+    return line.isEmpty() ? "nothing" : line;
+  }
+}

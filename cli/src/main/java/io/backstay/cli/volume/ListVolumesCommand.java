@@ -1,0 +1,66 @@
+package io.backstay.cli.volume;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.status.StatusCommand;
+import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.status.StatusReport;
+import io.backstay.model.Role;
+import io.backstay.wire.Recoverable;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code volume list}. */
+@Command(
+    name = "list",
+    description =
+        "List all volumes with their kind, servers and newest restorable point. Exit "
+            + "code 3: a server did not answer, so the list may be incomplete.",
+    footer = "  backstay volume list -o json")
+final class ListVolumesCommand extends ShellCommand {
+
+  @Option(
+      names = "--deleted",
+      description = "List the deleted volumes and points that can be undeleted, and until when.")
+  private boolean deleted;
+
+  @Override
+  public Integer call() throws Exception {
+    StatusReport report = shell.client().status().withVolumes();
+    if (deleted) {
+      shell.output().list(report.deleted(), () -> table(report.deleted()));
+      return 0;
+    }
+    shell.output().list(report.volumes(), () -> StatusCommand.volumes(report));
+    return MissingAnswers.end(shell.output(), silent(report), "list the volumes");
+  }
+
+  /** The unreachable servers, except workers, which know nothing about volumes. */
+  private static Map<String, String> silent(StatusReport report) {
+    Map<String, String> reasons = report.serversNotUp();
+    report.servers().stream()
+        .filter(server -> server.role() == Role.WORKER)
+        .forEach(worker -> reasons.remove(worker.name()));
+    return reasons;
+  }
+
+  private static String table(List<Recoverable> deleted) {
+    if (deleted.isEmpty()) return "nothing was deleted in the last 7 days";
+    Table table =
+        new Table("volume", "point", "archive", "deleted", "until", "name now", "time", "stored");
+    for (Recoverable one : deleted)
+      table.row(
+          one.volume(),
+          one.gid().map(Object::toString).orElse("all"),
+          one.archive(),
+          Quantity.time(one.deleted()),
+          Quantity.time(one.until()),
+          one.gid().isPresent() ? null : one.copy(),
+          one.newestPoint().map(Quantity::time).orElse(null),
+          one.storedBytes().map(Quantity::bytes).orElse(null));
+    return table.toString();
+  }
+}
