@@ -16,7 +16,7 @@ const RETRY_AFTER = 5 * SECOND;
  */
 export const session = {
   token: localStorage.getItem(TOKEN_KEY),
-  pass: null,
+  claims: null,
   group: null,
   ended: null,
   isSigningIn: false,
@@ -97,22 +97,22 @@ export async function describeSession() {
   if (token === session.token) described(answer);
 }
 
-function described({ pass, group, now }) {
-  Object.assign(session, { pass, group });
+function described({ claims, group, now }) {
+  Object.assign(session, { claims, group });
   setClock(millis(now));
   changed();
 }
 
 /** Revokes the pass. This browser forgets the token even if no gateway can be told. */
 export async function signOut() {
-  const { token, pass } = session;
+  const { token, claims } = session;
   forget(null);
   await send('DELETE', '/session', { token }).catch(failure => {
     if (failure.status === 401) return;
     session.ended = new Failure({
       message: 'this browser is signed out, but the pass could not be revoked',
       found: failure.message,
-      next: `backstay group token revoke ${pass?.id ?? 'ID'}`,
+      next: `backstay group token revoke ${claims?.id ?? 'ID'}`,
     });
     changed();
   });
@@ -120,7 +120,7 @@ export async function signOut() {
 
 function forget(reason) {
   if (localStorage.getItem(TOKEN_KEY) === session.token) localStorage.removeItem(TOKEN_KEY);
-  Object.assign(session, { token: null, pass: null, ended: reason });
+  Object.assign(session, { token: null, claims: null, ended: reason });
   changed();
 }
 
@@ -128,14 +128,14 @@ function forget(reason) {
 addEventListener('storage', () => {
   const token = localStorage.getItem(TOKEN_KEY);
   if (token === session.token) return;
-  Object.assign(session, { token, pass: null, ended: null });
+  Object.assign(session, { token, claims: null, ended: null });
   changed();
 });
 
 /** Whether the pass has the right "see", "run" or "files" now. The servers check it again. */
-export const may = right => millis(session.pass?.until[right] ?? 0) > now();
+export const may = right => millis(session.claims?.until[right] ?? 0) > now();
 
-export const coversAll = () => session.pass?.volumes === '*';
+export const coversAll = () => session.claims?.volumes === '*';
 
 /**
  * Reads a path of the API, and again every so often. Returns { data, error, isCurrent }. While

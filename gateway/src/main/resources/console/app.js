@@ -152,7 +152,7 @@ function Content({ page, route }) {
   const [error] = useErrorBoundary(cause => console.error(cause));
   if (error) return failure({ message: 'this page cannot be shown', found: error.message });
   if (!page) return hero('unknown', 'There is no such page', 'Choose one from the menu.');
-  if (session.pass && !may('see')) {
+  if (session.claims && !may('see')) {
     return [hero('unknown', 'Your pass does not show the group'), missingRight('see')];
   }
   if (!live.overview) {
@@ -206,7 +206,7 @@ function menu(route) {
 }
 
 function holder() {
-  const pass = session.pass;
+  const pass = session.claims;
   const isNear = time => Math.abs(millis(time) - now()) <= 12 * HOUR;
   const end = time => (isNear(time) ? minute(time, now()).replace(/ \d{4},/, ',') : date(time));
   return el(

@@ -25,7 +25,7 @@ export function bucketsCard() {
 
 function bucketRow(bucket) {
   const volumes = new Set(bucket.volumes.filter(one => one.points > 0).map(one => one.volume));
-  const [why] = bucket.trouble;
+  const [why] = bucket.errors;
   return {
     key: bucket.name,
     'data-name': bucket.name,
@@ -42,7 +42,7 @@ function bucketRow(bucket) {
 
 function bucketState(bucket) {
   if (isStale()) return state('unknown', 'Unknown');
-  if (bucket.trouble.length > 0) return state('bad', 'Failing');
+  if (bucket.errors.length > 0) return state('bad', 'Failing');
   if (!bucket.writable) return state('warn', 'Read-only');
   if (live.overview.findings.some(one => one.finding.server === bucket.name)) {
     return state('warn', 'Needs attention');

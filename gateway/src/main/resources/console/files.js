@@ -181,7 +181,7 @@ function Directory({ here, listing, data, file }) {
     // The link that led here is gone, and with it the keyboard's position.
     if (document.activeElement === document.body) section.current.focus({ preventScroll: true });
   }, []);
-  const end = minute(session.pass.until.files, now());
+  const end = minute(session.claims.until.files, now());
   return el(
     'section#entries.card',
     {

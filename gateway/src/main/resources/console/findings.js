@@ -174,7 +174,7 @@ function findingCard({ level, finding, host }, alike) {
         ],
         ['Likewise', names([...new Set(alike.map(one => one.finding.volume))], 6)],
         ['Loses', ...losses(finding.loses).map(text => el('strong', text))],
-        ['Not possible', ...finding.ruledOut.map(one => sentence(one.why))],
+        ['Not possible', ...finding.ruledOut.map(one => sentence(one.reason))],
         ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
       ]),
       el(

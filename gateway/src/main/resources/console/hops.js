@@ -45,7 +45,7 @@ export function hops(volume) {
 }
 
 function hop(server, role, condition, ...details) {
-  const host = live.overview.servers.find(one => one.name === server)?.node;
+  const host = live.overview.servers.find(one => one.name === server)?.host;
   return el(
     'div.hop',
     { 'data-name': server },
@@ -66,7 +66,7 @@ function storage(volume) {
     ? joined([`Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`, unsent])
     : device.replace(/^\/vm:.*\/(.*)/, '$1 of the virtual machine');
   const details = joined([detail, ...usage(volume)]);
-  return hop(volume.storage, 'storage', storageState(volume), details, out?.trouble);
+  return hop(volume.storage, 'storage', storageState(volume), details, out?.error);
 }
 
 function usage({ attachment, clients }) {
@@ -111,7 +111,7 @@ function proxy({ server, state: word, since, spool }, volume) {
     spool?.diffs > 0
       ? `${count(spool.diffs, 'diff')} waiting · ${bytes(spool.bytes)}`
       : 'Nothing waits',
-    stuck?.trouble,
+    stuck?.error,
   );
 }
 

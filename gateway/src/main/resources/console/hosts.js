@@ -34,7 +34,7 @@ export function Hosts() {
       'Your pass covers only some volumes. Hosts need a pass for all of them.',
     );
   }
-  const hosts = [...Map.groupBy(servers, server => server.node)];
+  const hosts = [...Map.groupBy(servers, server => server.host)];
   const ofServers = findings.filter(one => !one.finding.volume);
   const withData = servers.filter(server =>
     ['archive', 'storage', 'proxy'].includes(roleOf(server)),
@@ -80,7 +80,7 @@ export function Hosts() {
       el('p', 'Servers on one file system show the same numbers'),
       el(
         'ul.rows',
-        withData.map(one => diskUse(one, `${roleOf(one)} on ${one.node}`)),
+        withData.map(one => diskUse(one, `${roleOf(one)} on ${one.host}`)),
       ),
     ),
   ];
@@ -125,7 +125,7 @@ function catalogCard({ leader, term, activeHost, externalTemporal, nodes }) {
   );
 }
 
-function nodeRow({ name, host, role, state: condition, behind, since, trouble }) {
+function nodeRow({ name, host, role, state: condition, behind, since, error }) {
   const [tone, word] = NODE_STATES[condition];
   const lasting = since ? ` since ${minute(since, now())}` : '';
   return {
@@ -137,7 +137,7 @@ function nodeRow({ name, host, role, state: condition, behind, since, trouble })
       isStale() ? '–' : capital(role),
       [
         state(tone, condition === 'down' ? word + lasting : word),
-        trouble && el('p.why', { title: trouble }, sentence(trouble)),
+        error && el('p.why', { title: error }, sentence(error)),
       ],
       behind == null || isStale() ? '–' : count(behind, 'entry', 'entries') + lasting,
     ],
@@ -168,7 +168,7 @@ function hostRow([host, servers]) {
 
 function serverRow(server) {
   const days = server.certificateDaysLeft;
-  const why = server.trouble ?? server.crashes?.detail;
+  const why = server.error ?? server.crashes?.detail;
   return {
     key: server.name,
     'data-name': server.name,
@@ -176,7 +176,7 @@ function serverRow(server) {
       el('b', server.name),
       capital(roleOf(server)),
       [serverState(server), why && el('p.why', { title: why }, sentence(why))],
-      server.node,
+      server.host,
       el('code', server.address),
       server.software?.replace(/^backstay /, '') ?? '–',
       server.started && !isAway(server) ? ago(server.started, '') : '–',

@@ -93,7 +93,7 @@ export function Lane({ volume, archive, lane, inner, point, moment, choose }) {
               y: TRACK_TOP,
               height: TRACK_HEIGHT,
             },
-            el('title', `Gap: ${gap.why}`),
+            el('title', `Gap: ${gap.reason}`),
           ),
         ),
         ticks(lane, Math.max(2, width / TICK_PIXELS)).map(tick =>

@@ -93,7 +93,7 @@ function receive(event) {
     monotonic: performance.now() - update.ageMillis,
     wall: Date.now() - update.ageMillis,
   };
-  if (!session.pass) setClock(millis(live.overview.time) + update.ageMillis);
+  if (!session.claims) setClock(millis(live.overview.time) + update.ageMillis);
   changed();
 }
 

@@ -134,7 +134,7 @@ function verdict({ rows, findings, level, time, catalog, unprotected }) {
 }
 
 function inventory(rows) {
-  const machines = rows.filter(row => row.kind === 'MACHINE').length;
+  const machines = rows.filter(row => row.kind === 'VM').length;
   const volumes = rows.length - machines;
   return joined(
     [
@@ -221,7 +221,7 @@ function archives(servers) {
       el(
         'ul.rows',
         all.map(server =>
-          diskUse(server, joined([`on ${server.node}`, ...Object.values(server.labels)], ', ')),
+          diskUse(server, joined([`on ${server.host}`, ...Object.values(server.labels)], ', ')),
         ),
       ),
     )

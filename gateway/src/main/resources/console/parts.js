@@ -125,12 +125,12 @@ export function diskUse(server, ...description) {
       el('span', `${bytes(used)} of ${bytes(disk.totalBytes)}${fullIn}`),
     ),
     el('progress', {
-      class: disk.trouble ? 'amber' : 'grey',
+      class: disk.error ? 'amber' : 'grey',
       max: disk.totalBytes,
       value: used,
       'aria-label': `Used space on the disk of ${server.name}`,
     }),
-    disk.trouble && el('p.trouble', state('warn', capital(disk.trouble))),
+    disk.error && el('p.trouble', state('warn', capital(disk.error))),
   );
 }
 
@@ -148,8 +148,8 @@ export function failure(error) {
 
 /** Why the pass does not allow something, and how to get one that does. */
 export function missingRight(right) {
-  if (may(right) || !session.pass) return null;
-  const end = session.pass.until[right];
+  if (may(right) || !session.claims) return null;
+  const end = session.claims.until[right];
   return el(
     'div.missing',
     { id: `missing-${right}` },

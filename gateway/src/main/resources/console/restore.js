@@ -94,7 +94,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
   const name = volume.name;
   const gid = point.gid;
   const which = ['--gid', gid, archive && ['--archive', archive]].flat();
-  const isMachine = row.kind === 'MACHINE';
+  const isVm = row.kind === 'VM';
   // 'vm restore' takes the last backup before a time.
   const at = ['--at', new Date(millis(point.time) + SECOND).toISOString().replace(/\.\d+/, '')];
   return [
@@ -134,7 +134,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
         ),
       ],
     },
-    isMachine
+    isVm
       ? {
           id: 'new-machine',
           title: 'As a new machine',
@@ -153,10 +153,10 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
       id: 'in-place',
       title: 'In place',
       text: 'Replaces what is there',
-      line: isMachine
+      line: isVm
         ? commandLine('vm', 'restore', row.name, '--in-place', at)
         : commandLine('restore', name, '--in-place', which),
-      note: isMachine
+      note: isVm
         ? 'Shut the machine down first.'
         : 'The terminal shows what would be lost, and asks first.',
     },

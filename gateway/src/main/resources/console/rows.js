@@ -47,7 +47,7 @@ export function findingsOf(row) {
   return live.overview.findings.filter(({ finding }) =>
     finding.volume
       ? row.volumes.includes(finding.volume)
-      : row.copies.includes(finding.server) || row.why?.startsWith(`${finding.server} `),
+      : row.copies.includes(finding.server) || row.reason?.startsWith(`${finding.server} `),
   );
 }
 
@@ -86,7 +86,7 @@ export function stateOf(row) {
 export const rowLink = (row, page = 'volumes') =>
   el(
     'a.i',
-    { class: row.kind === 'MACHINE' ? 'vm' : 'vol', href: link(page, row.id) },
+    { class: row.kind === 'VM' ? 'vm' : 'vol', href: link(page, row.id) },
     el('span', row.name),
   );
 
@@ -135,7 +135,7 @@ function nothing(all) {
 function tableRow(row, history) {
   const [tone, word] = stateOf(row);
   const isToldByCopies = row.copies.some(archive => isLost(row, archive));
-  const why = tone !== 'ok' && !isToldByCopies && !isStale() && row.why && sentence(row.why);
+  const why = tone !== 'ok' && !isToldByCopies && !isStale() && row.reason && sentence(row.reason);
   return {
     key: row.id,
     'data-name': row.name,

@@ -215,7 +215,7 @@ function PointList({ volume, archive, chosen, whole }) {
       ),
     ),
     notable('gap', whole.gaps, gap => [
-      `${full(gap.from)}, for ${duration(millis(gap.to) - millis(gap.from))}. ${capital(gap.why)}`,
+      `${full(gap.from)}, for ${duration(millis(gap.to) - millis(gap.from))}. ${capital(gap.reason)}`,
     ]),
     notable(
       'label',

@@ -113,7 +113,7 @@ function summary(row, volume) {
   const disks = row.volumes.filter(name => !name.endsWith('-definition')).length;
   const primary = volume?.hops.archives.find(one => one.server === volume.primary);
   return joined([
-    row.kind === 'MACHINE'
+    row.kind === 'VM'
       ? `Virtual machine with ${count(disks, 'disk')}`
       : volume?.kind === 'logged' || row.backup === 'continuous'
         ? 'Logged volume'

@@ -12,18 +12,18 @@ public interface CommonSnapshotActivities {
   /**
    * @param storages the storage server of each volume
    */
-  record Together(Map<String, String> storages, Optional<String> label) {}
+  record SnapshotRequest(Map<String, String> storages, Optional<String> label) {}
 
   /**
    * @param cuts the snapshots by volume; empty if the attempt missed
    * @param missed why the attempt took no common snapshot
    */
-  record Attempt(Map<String, Cut> cuts, Optional<String> missed) {}
+  record AttemptResult(Map<String, Cut> cuts, Optional<String> missed) {}
 
   /**
    * Makes one attempt. All steps are in one activity, because a round trip through Temporal would
    * lengthen the hold. Fails if a volume cannot take part.
    */
   @ActivityMethod(name = "TakeCommonSnapshot")
-  Attempt takeCommonSnapshot(Together together);
+  AttemptResult takeCommonSnapshot(SnapshotRequest request);
 }

@@ -1,11 +1,11 @@
 package io.backstay.activity;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.seam.Time;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.CommonCommand;
+import io.backstay.wire.CommonSnapshotCommand;
 import io.backstay.wire.Reply;
 import io.temporal.activity.Activity;
 import io.temporal.client.ActivityCanceledException;
@@ -26,46 +26,46 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Implements {@link CommonSnapshotActivities} with {@link CommonCommand}s. Every hold begins before
- * any is released, and a release is confirmed only if the hold has lasted. So there was an instant
- * at which all volumes had exactly the content of their cuts.
+ * Implements {@link CommonSnapshotActivities} with {@link CommonSnapshotCommand}s. Every hold
+ * begins before any is released, and a release is confirmed only if the hold has lasted. So there
+ * was an instant at which all volumes had exactly the content of their cuts.
  */
 public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivities {
   /** The limit for one step. It leaves the volumes that answered first time for the next step. */
-  private static final Duration PATIENCE = CommonCommand.SILENCE_MAX.dividedBy(2);
+  private static final Duration TIMEOUT = CommonSnapshotCommand.IDLE_TIMEOUT.dividedBy(2);
 
-  private final ServerCalls calls;
-  private final Time time;
+  private final ActivityRpcClient calls;
+  private final Env env;
 
-  public CommonSnapshotActivitiesImpl(ServerCalls calls, Time time) {
+  public CommonSnapshotActivitiesImpl(ActivityRpcClient calls, Env env) {
     this.calls = calls;
-    this.time = time;
+    this.env = env;
   }
 
   @Override
-  public Attempt takeCommonSnapshot(Together together) {
+  public AttemptResult takeCommonSnapshot(SnapshotRequest request) {
     try {
-      return new Steps(together.storages()).take(together.label());
+      return new SnapshotAttempt(request.storages()).take(request.label());
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(e, "the common snapshot will be attempted again");
+      throw TemporalOutageDetector.classify(e, "the common snapshot will be attempted again");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
     }
   }
 
-  private final class Steps {
-    private final String attempt = "%016x".formatted(time.random().nextLong());
+  private final class SnapshotAttempt {
+    private final String attempt = "%016x".formatted(env.random().nextLong());
     private final Map<String, String> storages;
     private final List<String> begun = new ArrayList<>();
 
-    Steps(Map<String, String> storages) {
+    SnapshotAttempt(Map<String, String> storages) {
       this.storages = new TreeMap<>(storages);
     }
 
-    Attempt take(Optional<String> label) throws InterruptedException {
+    AttemptResult take(Optional<String> label) throws InterruptedException {
       // While the run waits for a server, it must not run the hooks of the others again and again.
-      ask(
+      callAll(
           storages.keySet(),
           part -> new Command.ListVolumes(part.volumes().getFirst()),
           Reply.Volumes.class);
@@ -74,7 +74,7 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
         for (String volume : storages.keySet()) prepare(volume);
         return cut(label);
       } catch (ApplicationFailure e) {
-        if (RefusalFailure.isOf(e, RefusalCode.UNKNOWN_OPERATION)) return missed(e);
+        if (ApplicationFailures.hasCode(e, ErrorCode.UNKNOWN_OPERATION)) return missedResult(e);
         throw e;
       } finally {
         abandon();
@@ -84,28 +84,31 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
     /** Asking about the earlier volumes again keeps them ready. */
     private void prepare(String volume) throws InterruptedException {
       begun.add(volume);
-      ask(List.of(volume), CommonCommand.PrepareCommon::new, Reply.Done.class);
+      callAll(List.of(volume), CommonSnapshotCommand.PrepareSnapshot::new, Reply.Done.class);
       do Activity.getExecutionContext().heartbeat(null);
-      while (!ask(begun, CommonCommand.AwaitCommon::new, Reply.CommonReady.class).stream()
-          .allMatch(Reply.CommonReady::ready));
+      while (!callAll(
+              begun, CommonSnapshotCommand.AwaitPrepared::new, Reply.CommonSnapshotReady.class)
+          .stream()
+          .allMatch(Reply.CommonSnapshotReady::ready));
     }
 
-    private Attempt cut(Optional<String> label) throws InterruptedException {
+    private AttemptResult cut(Optional<String> label) throws InterruptedException {
       try {
         Instant common = hold();
-        cutsAt(common, part -> new CommonCommand.ReleaseWrites(part, common));
-        Map<String, Cut> cuts = cutsAt(common, part -> new CommonCommand.RecordCommon(part, label));
+        cutsAt(common, part -> new CommonSnapshotCommand.ReleaseWrites(part, common));
+        Map<String, Cut> cuts =
+            cutsAt(common, part -> new CommonSnapshotCommand.CommitSnapshot(part, label));
         begun.clear();
-        return new Attempt(cuts, Optional.empty());
+        return new AttemptResult(cuts, Optional.empty());
       } catch (ApplicationFailure e) {
-        if (RefusalFailure.isOf(e, RefusalCode.CLOCK_SKEW)) throw e;
-        return missed(e);
+        if (ApplicationFailures.hasCode(e, ErrorCode.CLOCK_SKEW)) throw e;
+        return missedResult(e);
       }
     }
 
     /** Returns when the last hold began, rounded up to a millisecond so that people can type it. */
     private Instant hold() throws InterruptedException {
-      return ask(begun, CommonCommand.HoldWrites::new, Reply.WritesHeld.class).stream()
+      return callAll(begun, CommonSnapshotCommand.HoldWrites::new, Reply.WritesHeld.class).stream()
           .map(Reply.WritesHeld::since)
           .max(Comparator.naturalOrder())
           .orElseThrow()
@@ -113,46 +116,50 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
           .plusMillis(1);
     }
 
-    private Map<String, Cut> cutsAt(Instant common, Function<CommonCommand.Part, Command> step)
+    private Map<String, Cut> cutsAt(
+        Instant common, Function<CommonSnapshotCommand.Participant, Command> step)
         throws InterruptedException {
       Map<String, Cut> cuts = new TreeMap<>();
-      ask(begun, step, Reply.CommonCuts.class).forEach(reply -> cuts.putAll(reply.cuts()));
+      callAll(begun, step, Reply.CommonSnapshotCuts.class)
+          .forEach(reply -> cuts.putAll(reply.cuts()));
       if (cuts.values().stream().allMatch(cut -> cut.time().equals(common))) return cuts;
-      throw RefusalFailure.of(
-          Refusal.of(RefusalCode.WRONG_STATE, "the clock of a storage server was changed"));
+      throw ApplicationFailures.of(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the clock of a storage server was changed"));
     }
 
-    private static Attempt missed(ApplicationFailure e) {
-      return new Attempt(Map.of(), Optional.of(OperationActivitiesImpl.reason(e)));
+    private static AttemptResult missedResult(ApplicationFailure e) {
+      return new AttemptResult(Map.of(), Optional.of(OperationActivitiesImpl.failureReason(e)));
     }
 
     private void abandon() throws InterruptedException {
       try {
-        ask(begun, CommonCommand.AbandonCommon::new, Reply.Done.class);
+        callAll(begun, CommonSnapshotCommand.AbortSnapshot::new, Reply.Done.class);
       } catch (ApplicationFailure e) {
         // A storage server that misses the command ends the attempt on its own.
       }
     }
 
     /** Asks the storage servers of these volumes in parallel. Throws the first failure. */
-    private <T extends Reply> List<T> ask(
-        Collection<String> volumes, Function<CommonCommand.Part, Command> step, Class<T> type)
+    private <T extends Reply> List<T> callAll(
+        Collection<String> volumes,
+        Function<CommonSnapshotCommand.Participant, Command> step,
+        Class<T> type)
         throws InterruptedException {
       Map<String, FutureTask<T>> replies = new TreeMap<>();
       volumes.stream()
           .collect(Collectors.groupingBy(storages::get))
           .forEach((storage, own) -> {
-            Command command = step.apply(new CommonCommand.Part(attempt, own));
-            replies.put(storage, new FutureTask<>(() -> calls.ask(storage, command, type)));
+            Command command = step.apply(new CommonSnapshotCommand.Participant(attempt, own));
+            replies.put(storage, new FutureTask<>(() -> calls.call(storage, command, type)));
           });
       try {
-        time.forkAll("common snapshot", List.copyOf(replies.values())).await(PATIENCE);
+        env.forkAll("common snapshot", List.copyOf(replies.values())).await(TIMEOUT);
       } finally {
         replies.values().forEach(reply -> reply.cancel(true));
       }
       List<T> all = new ArrayList<>();
       replies.forEach((storage, reply) -> {
-        if (reply.isCancelled()) throw ServerCalls.silent(storage);
+        if (reply.isCancelled()) throw ActivityRpcClient.timeoutFailure(storage);
         if (reply.state() == Future.State.FAILED) throw Activity.wrap(reply.exceptionNow());
         all.add(reply.resultNow());
       });

@@ -13,9 +13,9 @@ public interface ComparisonActivities {
    *
    * @param target the storage that sends its log to the archives
    */
-  record Twins(String volume, String target, String standby, long sizeBytes) {
-    public Twins {
-      Names.require("volume", volume);
+  record StoragePair(String volume, String target, String standby, long sizeBytes) {
+    public StoragePair {
+      Names.requireValid("volume", volume);
       Objects.requireNonNull(target, "target");
       Objects.requireNonNull(standby, "standby");
     }
@@ -26,9 +26,9 @@ public interface ComparisonActivities {
    *     comparison
    * @param firstOffset offset of the first such range; 0 if there is none
    */
-  record Compared(int ranges, long firstOffset) {}
+  record ComparisonResult(int ranges, long firstOffset) {}
 
   /** Compares both storages while clients write, skipping ranges being written (rule R8). */
   @ActivityMethod(name = "CompareStorages")
-  Compared compare(Twins twins);
+  ComparisonResult compare(StoragePair pair);
 }

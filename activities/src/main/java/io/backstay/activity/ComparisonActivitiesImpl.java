@@ -1,7 +1,7 @@
 package io.backstay.activity;
 
-import io.backstay.seam.Time;
-import io.backstay.wire.HashRanges;
+import io.backstay.seam.Env;
+import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
 import io.temporal.activity.Activity;
@@ -22,7 +22,7 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
   /** Delay before ranges that differ are compared again (rule R8). */
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
-  private static final int LOOKS = 3;
+  private static final int RECHECKS = 3;
 
   /** Ranges per request; few enough that even a slow disk responds between two heartbeats. */
   private static final int RANGES = 16;
@@ -30,12 +30,12 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
   /** With more differences than this, writes in flight cannot be the cause: skip the recheck. */
   private static final int SUSPECTS_MAX = 10_000;
 
-  private final ServerCalls calls;
-  private final Time time;
+  private final ActivityRpcClient calls;
+  private final Env env;
 
-  public ComparisonActivitiesImpl(ServerCalls calls, Time time) {
+  public ComparisonActivitiesImpl(ActivityRpcClient calls, Env env) {
     this.calls = calls;
-    this.time = time;
+    this.env = env;
   }
 
   /**
@@ -43,44 +43,46 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
    *
    * @param suspects offsets of ranges that must be compared again
    */
-  record Done(long offset, List<Long> suspects) {}
+  record Checkpoint(long offset, List<Long> suspects) {}
 
   @Override
-  public Compared compare(Twins twins) {
+  public ComparisonResult compare(StoragePair pair) {
     ActivityExecutionContext context = Activity.getExecutionContext();
     try {
-      Done done = context.getHeartbeatDetails(Done.class).orElse(new Done(0, List.of()));
-      while (done.offset < twins.sizeBytes() && done.suspects.size() < SUSPECTS_MAX) {
-        done = next(twins, done);
-        context.heartbeat(done);
+      Checkpoint checkpoint =
+          context.getHeartbeatDetails(Checkpoint.class).orElse(new Checkpoint(0, List.of()));
+      while (checkpoint.offset < pair.sizeBytes() && checkpoint.suspects.size() < SUSPECTS_MAX) {
+        checkpoint = compareNextBatch(pair, checkpoint);
+        context.heartbeat(checkpoint);
       }
-      Done all = done;
-      List<Long> suspects = done.suspects;
-      for (int look = 0; look < LOOKS && !suspects.isEmpty(); look++) {
-        time.sleep(PAUSE);
-        suspects = stillDifferent(twins, suspects, () -> context.heartbeat(all));
+      Checkpoint all = checkpoint;
+      List<Long> suspects = checkpoint.suspects;
+      for (int attempt = 0; attempt < RECHECKS && !suspects.isEmpty(); attempt++) {
+        env.sleep(PAUSE);
+        suspects = recheck(pair, suspects, () -> context.heartbeat(all));
       }
-      return new Compared(suspects.size(), suspects.isEmpty() ? 0 : suspects.getFirst());
+      return new ComparisonResult(suspects.size(), suspects.isEmpty() ? 0 : suspects.getFirst());
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(e, "the comparison of %s will resume".formatted(twins.volume()));
+      throw TemporalOutageDetector.classify(
+          e, "the comparison of %s will resume".formatted(pair.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
     }
   }
 
-  private Done next(Twins twins, Done done) {
-    List<Long> suspects = new ArrayList<>(done.suspects);
-    Done more = compare(twins, done.offset, RANGES, done.offset == 0);
+  private Checkpoint compareNextBatch(StoragePair pair, Checkpoint checkpoint) {
+    List<Long> suspects = new ArrayList<>(checkpoint.suspects);
+    Checkpoint more = compare(pair, checkpoint.offset, RANGES, checkpoint.offset == 0);
     suspects.addAll(more.suspects);
-    return new Done(more.offset, suspects);
+    return new Checkpoint(more.offset, suspects);
   }
 
-  private List<Long> stillDifferent(Twins twins, List<Long> suspects, Runnable beat) {
+  private List<Long> recheck(StoragePair pair, List<Long> suspects, Runnable heartbeat) {
     List<Long> still = new ArrayList<>();
     for (long offset : suspects) {
-      still.addAll(compare(twins, offset, 1, false).suspects);
-      beat.run();
+      still.addAll(compare(pair, offset, 1, false).suspects);
+      heartbeat.run();
     }
     return still;
   }
@@ -89,10 +91,10 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
    * Finds ranges that differ although nothing wrote to them. Skips ahead if a hole follows on both
    * storage servers (rule G8).
    */
-  private Done compare(Twins twins, long offset, int ranges, boolean begin) {
-    var ask = new HashRanges(twins.volume(), offset, ranges, begin);
-    var target = calls.ask(twins.target(), ask, RangeHashes.class);
-    var standby = calls.ask(twins.standby(), ask, RangeHashes.class);
+  private Checkpoint compare(StoragePair pair, long offset, int ranges, boolean begin) {
+    var command = new ComputeRangeHashes(pair.volume(), offset, ranges, begin);
+    var target = calls.call(pair.target(), command, RangeHashes.class);
+    var standby = calls.call(pair.standby(), command, RangeHashes.class);
     long written = target.written() | standby.written();
     int common = Math.min(target.hashes().size(), standby.hashes().size());
     List<Long> different = new ArrayList<>();
@@ -101,6 +103,6 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
         different.add(offset + (long) i * RANGE_BYTES);
     long zeroes = Math.min(target.zeroesUpTo(), standby.zeroesUpTo());
     long end = offset + (long) ranges * RANGE_BYTES;
-    return new Done(Math.max(end, zeroes - zeroes % RANGE_BYTES), different);
+    return new Checkpoint(Math.max(end, zeroes - zeroes % RANGE_BYTES), different);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.activity;
 
-import io.backstay.wire.DqliteExchange;
-import io.backstay.wire.DqlitePlace;
+import io.backstay.wire.DqliteNodeLocation;
+import io.backstay.wire.DqliteSwapPlan;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 import java.util.List;
@@ -15,8 +15,8 @@ public interface DqliteActivities {
   /**
    * @param run becomes part of the names of the new and old directories
    */
-  record Nodes(String cluster, String run, List<DqlitePlace> places) {
-    public Nodes {
+  record ClusterSpec(String cluster, String run, List<DqliteNodeLocation> places) {
+    public ClusterSpec {
       places = List.copyOf(places);
     }
   }
@@ -28,21 +28,22 @@ public interface DqliteActivities {
    * @param loses data that would be lost, shown to the approver
    * @param isComplete whether the new directories contain all acknowledged changes
    */
-  record Prepared(DqliteExchange exchange, String finding, String loses, boolean isComplete) {}
+  record PreparedRecovery(
+      DqliteSwapPlan exchange, String finding, String loses, boolean isComplete) {}
 
   /** Copies the nodes' directories, finds the newest state, and gives each node a new directory. */
   @ActivityMethod(name = "PrepareDqlite")
-  Prepared prepare(Nodes nodes);
+  PreparedRecovery prepare(ClusterSpec clusterSpec);
 
   /** Uses the run's grant to rename the old directories of all nodes. */
-  @ActivityMethod(name = "PutAsideDqlite")
-  int setAside(DqliteExchange exchange, String originalRunId);
+  @ActivityMethod(name = "QuarantineDqlite")
+  int quarantine(DqliteSwapPlan exchange, String originalRunId);
 
   /** Moves the new directories into place. Retries until every node is done. */
   @ActivityMethod(name = "InstallDqlite")
-  int install(DqliteExchange exchange);
+  int install(DqliteSwapPlan exchange);
 
   /** Restores the old directories of all nodes, and deletes the new ones. */
-  @ActivityMethod(name = "PutBackDqlite")
-  int rollBack(Nodes nodes);
+  @ActivityMethod(name = "RollBackDqlite")
+  int rollBack(ClusterSpec clusterSpec);
 }

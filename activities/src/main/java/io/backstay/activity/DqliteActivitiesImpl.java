@@ -1,13 +1,13 @@
 package io.backstay.activity;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.DqliteSwapPlan;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.temporal.activity.Activity;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.client.ActivityCanceledException;
@@ -18,50 +18,50 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** Implements {@link DqliteActivities}: see {@link DqliteClusters}. */
+/** Implements {@link DqliteActivities}: see {@link DqliteClusterRebuilder}. */
 public final class DqliteActivitiesImpl implements DqliteActivities {
   /** Less than half of Temporal's heartbeat timeout. */
-  private static final Duration BEAT = Duration.ofSeconds(3);
+  private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(3);
 
-  private final ServerCalls calls;
-  private final Time time;
+  private final ActivityRpcClient calls;
+  private final Env env;
 
-  public DqliteActivitiesImpl(ServerCalls calls, Time time) {
+  public DqliteActivitiesImpl(ActivityRpcClient calls, Env env) {
     this.calls = calls;
-    this.time = time;
+    this.env = env;
   }
 
-  private interface Work<T> {
-    T with(DqliteClusters clusters) throws IOException, RefusedException;
+  private interface ClusterAction<T> {
+    T apply(DqliteClusterRebuilder rebuilder) throws IOException, BackstayException;
   }
 
   /**
    * Sends heartbeats while the work runs, because reading and writing large files may take longer
    * than Temporal's heartbeat timeout.
    */
-  private <T> T alive(Work<T> work) {
+  private <T> T withHeartbeats(ClusterAction<T> clusterAction) {
     ActivityExecutionContext context = Activity.getExecutionContext();
-    Thread beating = time.fork("dqlite recovery is alive", () -> beat(context));
+    Thread heartbeats = env.fork("dqlite recovery is alive", () -> heartbeat(context));
     try {
-      return work.with(new DqliteClusters(calls, () -> context.heartbeat(null)));
+      return clusterAction.apply(new DqliteClusterRebuilder(calls, () -> context.heartbeat(null)));
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(e, "the recovery will be retried");
-    } catch (RefusedException e) {
-      throw RefusalFailure.of(e.refusal());
+      throw TemporalOutageDetector.classify(e, "the recovery will be retried");
+    } catch (BackstayException e) {
+      throw ApplicationFailures.of(e.error());
     } catch (IOException e) {
-      throw RefusalFailure.of(
-          Refusal.of(RefusalCode.SERVER_FAILED, "the worker cannot create the new directories")
+      throw ApplicationFailures.of(
+          ErrorInfo.of(ErrorCode.SERVER_FAILED, "the worker cannot create the new directories")
               .found(String.valueOf(e.getMessage()))
               .next("Backstay will retry; check the worker's disk"));
     } finally {
-      beating.interrupt();
+      heartbeats.interrupt();
     }
   }
 
-  private void beat(ActivityExecutionContext context) {
+  private void heartbeat(ActivityExecutionContext context) {
     try {
       while (true) {
-        time.sleep(BEAT);
+        env.sleep(HEARTBEAT_INTERVAL);
         context.heartbeat(null);
       }
     } catch (InterruptedException | ActivityCompletionException e) {
@@ -71,50 +71,50 @@ public final class DqliteActivitiesImpl implements DqliteActivities {
   }
 
   @Override
-  public Prepared prepare(Nodes nodes) {
-    return alive(clusters -> {
+  public PreparedRecovery prepare(ClusterSpec clusterSpec) {
+    return withHeartbeats(rebuilder -> {
       Path work = Files.createTempDirectory("backstay-dqlite");
       try {
-        return clusters.prepare(nodes, work);
+        return rebuilder.prepare(clusterSpec, work);
       } finally {
-        DqliteClusters.deleteAll(work);
+        DqliteClusterRebuilder.deleteAll(work);
       }
     });
   }
 
   @Override
-  public int setAside(DqliteExchange exchange, String originalRunId) {
-    return alive(clusters -> {
-      clusters.setAside(exchange, originalRunId, calls.grant(originalRunId));
+  public int quarantine(DqliteSwapPlan exchange, String originalRunId) {
+    return withHeartbeats(rebuilder -> {
+      rebuilder.quarantine(exchange, originalRunId, calls.findGrant(originalRunId));
       return exchange.nodes().size();
     });
   }
 
   /** Retries until it succeeds: once the old directories are renamed, there is no way back. */
   @Override
-  public int install(DqliteExchange exchange) {
-    return alive(clusters -> {
+  public int install(DqliteSwapPlan exchange) {
+    return withHeartbeats(rebuilder -> {
       try {
-        clusters.install(exchange);
+        rebuilder.install(exchange);
       } catch (ApplicationFailure e) {
         throw ApplicationFailure.newFailure(e.getOriginalMessage(), e.getType());
       }
-      withdrawPaths(exchange.cluster());
+      revokePaths(exchange.cluster());
       return exchange.nodes().size();
     });
   }
 
   @Override
-  public int rollBack(Nodes nodes) {
-    return alive(clusters -> {
-      clusters.rollBack(nodes);
-      withdrawPaths(nodes.cluster());
-      return nodes.places().size();
+  public int rollBack(ClusterSpec clusterSpec) {
+    return withHeartbeats(rebuilder -> {
+      rebuilder.rollBack(clusterSpec);
+      revokePaths(clusterSpec.cluster());
+      return clusterSpec.places().size();
     });
   }
 
   /** Revokes the directory access that an operator granted for this run only (rule U2). */
-  private void withdrawPaths(String cluster) {
-    calls.ask(Servers.CATALOG, new Command.WithdrawPaths(cluster), Reply.Done.class);
+  private void revokePaths(String cluster) {
+    calls.call(ServerRpc.CATALOG, new Command.RevokePaths(cluster), Reply.Done.class);
   }
 }

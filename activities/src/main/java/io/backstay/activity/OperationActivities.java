@@ -17,14 +17,14 @@ public interface OperationActivities {
    * @param epoch epoch of the run's reservation; 0 if the work uses a hold instead
    * @param heldGid the point to hold while the work runs, if it uses a hold
    */
-  record Order(
+  record OperationRequest(
       String server,
       String operation,
       String volume,
       long epoch,
       Work work,
       Optional<Long> heldGid) {
-    public Order {
+    public OperationRequest {
       Objects.requireNonNull(server, "server");
       Objects.requireNonNull(heldGid, "heldGid");
     }
@@ -34,8 +34,8 @@ public interface OperationActivities {
    * Starts or attaches to the operation, and watches it to completion. If the activity exits early,
    * the operation continues, and the next attempt reattaches.
    */
-  @ActivityMethod(name = "CarryOut")
-  WorkResult carryOut(Order order);
+  @ActivityMethod(name = "ExecuteOperation")
+  WorkResult execute(OperationRequest request);
 
   /**
    * Waits until an operator has permitted the run to destroy data (rule U3). The grant stays in the
@@ -46,12 +46,12 @@ public interface OperationActivities {
 
   /** Stops the operation, leaving a steady state. Does nothing if it has already finished. */
   @ActivityMethod(name = "CancelOperation")
-  void cancel(Order order);
+  void cancel(OperationRequest request);
 
   /** Places a hold on the order's point for the duration of the operation (rule X10). */
   @ActivityMethod(name = "TakeHold")
-  void takeHold(Order order);
+  void takeHold(OperationRequest request);
 
   @ActivityMethod(name = "ReleaseHold")
-  void releaseHold(Order order);
+  void releaseHold(OperationRequest request);
 }

@@ -1,16 +1,16 @@
 package io.backstay.activity;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.temporal.activity.Activity;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.client.ActivityCanceledException;
@@ -23,43 +23,43 @@ import java.util.OptionalLong;
 /** Implements {@link OperationActivities} with commands to the servers. */
 public final class OperationActivitiesImpl implements OperationActivities {
   /** The interval between progress polls is the elapsed time divided by this number. */
-  private static final int POLL_PART = 100;
+  private static final int POLL_DIVISOR = 100;
 
-  private static final Duration POLL_SOONEST = Duration.ofMillis(50);
-  private static final Duration POLL_LATEST = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL_MIN = Duration.ofMillis(50);
+  private static final Duration POLL_INTERVAL_MAX = Duration.ofSeconds(1);
 
   /** Servers usually respond within milliseconds; after this long they count as unresponsive. */
   private static final Duration SILENCE = Duration.ofSeconds(3);
 
   /** Matches how long an archive keeps the hold of a parked operation (rule X10). */
-  static final Duration HOLD_FOR = Duration.ofHours(24);
+  static final Duration HOLD_DURATION = Duration.ofHours(24);
 
-  static final Duration HOLD_RENEWED_EVERY = Duration.ofMinutes(10);
+  static final Duration HOLD_RENEWAL_INTERVAL = Duration.ofMinutes(10);
 
-  private final ServerCalls calls;
-  private final Time time;
-  private final StallAlarms alarms;
-  private final Abandoned abandoned;
+  private final ActivityRpcClient calls;
+  private final Env env;
+  private final StallReporter stallReporter;
+  private final OrphanOperationReaper orphanReaper;
 
   public OperationActivitiesImpl(
-      ServerCalls calls, Time time, StallAlarms alarms, Holders holders) {
-    this.abandoned = new Abandoned(holders);
+      ActivityRpcClient calls, Env env, StallReporter stallReporter, RunLiveness liveness) {
+    this.orphanReaper = new OrphanOperationReaper(liveness);
     this.calls = calls;
-    this.time = time;
-    this.alarms = alarms;
+    this.env = env;
+    this.stallReporter = stallReporter;
   }
 
   @Override
-  public WorkResult carryOut(Order order) {
+  public WorkResult execute(OperationRequest request) {
     ActivityExecutionContext context = Activity.getExecutionContext();
-    Watcher watcher = new Watcher(order, context);
+    Watcher watcher = new Watcher(request, context);
     try {
-      return watcher.untilOver();
+      return watcher.awaitResult();
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(
+      throw TemporalOutageDetector.classify(
           e,
           "%s is still running on %s; monitoring will resume"
-              .formatted(order.operation(), order.server()));
+              .formatted(request.operation(), request.server()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -69,14 +69,14 @@ public final class OperationActivitiesImpl implements OperationActivities {
   @Override
   public void awaitGrant(String originalRunId) {
     ActivityExecutionContext context = Activity.getExecutionContext();
-    long begunNanos = time.nanos();
+    long startNanos = env.nanoTime();
     try {
-      while (calls.grant(originalRunId).isEmpty()) {
+      while (calls.findGrant(originalRunId).isEmpty()) {
         context.heartbeat(null);
-        time.sleep(pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
+        env.sleep(pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
       }
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(e, "the wait for approval will resume");
+      throw TemporalOutageDetector.classify(e, "the wait for approval will resume");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -84,43 +84,43 @@ public final class OperationActivitiesImpl implements OperationActivities {
   }
 
   private final class Watcher {
-    private final Order order;
+    private final OperationRequest request;
     private final ActivityExecutionContext context;
     private OperationProgress progress;
-    private final long begunNanos = time.nanos();
-    private final RequestingRun asker;
+    private final long startNanos = env.nanoTime();
+    private final RequestingRun requester;
     private OptionalLong heldNanos = OptionalLong.empty();
     private boolean attached;
 
-    Watcher(Order order, ActivityExecutionContext context) {
-      this.asker =
+    Watcher(OperationRequest request, ActivityExecutionContext context) {
+      this.requester =
           new RequestingRun(
               context.getInfo().getWorkflowId(), context.getInfo().getWorkflowRunId());
-      this.order = order;
+      this.request = request;
       this.context = context;
       Instant scheduled = Instant.ofEpochMilli(context.getInfo().getScheduledTimestamp());
       this.progress =
           context
               .getHeartbeatDetails(OperationProgress.class)
-              .orElseGet(() -> OperationProgress.none(order, scheduled));
+              .orElseGet(() -> OperationProgress.initial(request, scheduled));
     }
 
-    WorkResult untilOver() throws InterruptedException {
+    WorkResult awaitResult() throws InterruptedException {
       while (true) {
-        OperationReport report = look();
-        progress = progress.seen(report);
+        OperationReport report = poll();
+        progress = progress.withReport(report);
         switch (report.state()) {
           case DONE -> {
-            raiseOrEndAlarm(false);
-            new BaseCheck(calls, order.volume()).require(order.work());
+            updateAlarm(false);
+            new BaseDamageChecker(calls, request.volume()).requireIntact(request.work());
             return report.result().orElseThrow();
           }
           case REFUSED ->
-              throw ServerCalls.failure(new Reply.Refused(report.refusal().orElseThrow()));
-          case CANCELLED -> throw RefusalFailure.of(cancelledElsewhere(order));
-          case RUNNING, PARKED -> beat();
+              throw ActivityRpcClient.toFailure(new Reply.Refused(report.error().orElseThrow()));
+          case CANCELLED -> throw ApplicationFailures.of(externalCancelError(request));
+          case RUNNING, PARKED -> heartbeat();
         }
-        time.sleep(pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
+        env.sleep(pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
       }
     }
 
@@ -128,47 +128,53 @@ public final class OperationActivitiesImpl implements OperationActivities {
      * Polls for progress. Starts or attaches to the operation on the first call, and again whenever
      * the server does not know the operation.
      */
-    private OperationReport look() throws InterruptedException {
+    private OperationReport poll() throws InterruptedException {
       try {
         renewHold();
-        if (!attached) abandoned.endBefore(order, this::asked);
+        if (!attached) orphanReaper.cancelBlockers(request, this::call);
         Reply reply =
-            asked(attached ? new Command.Watch(order.operation(), order.volume()) : start());
-        if (attached && isUnknown(reply)) reply = asked(start());
-        if (!(reply instanceof Reply.Operation found)) throw ServerCalls.unexpected(order, reply);
+            call(
+                attached
+                    ? new Command.WatchOperation(request.operation(), request.volume())
+                    : startCommand());
+        if (attached && isUnknown(reply)) reply = call(startCommand());
+        if (!(reply instanceof Reply.Operation found))
+          throw ActivityRpcClient.unexpectedReply(request, reply);
         attached = found.report().state() != OperationReport.State.PARKED;
         return found.report();
       } catch (ApplicationFailure e) {
         if (e.isNonRetryable()) throw e;
-        progress = progress.failing(time.now(), reason(e));
-        beat(); // The next attempt needs to know when the wait started.
+        progress = progress.failing(env.now(), failureReason(e));
+        heartbeat(); // The next attempt needs to know when the wait started.
         throw e;
       }
     }
 
-    private Command.Start start() {
-      Work work = order.work();
-      Work permitted = work.destroys() ? work.with(calls.grant(order.operation())) : work;
-      return new Command.Start(order.operation(), order.volume(), order.epoch(), permitted, asker);
+    private Command.StartOperation startCommand() {
+      Work work = request.work();
+      Work permitted =
+          work.isDestructive() ? work.withGrant(calls.findGrant(request.operation())) : work;
+      return new Command.StartOperation(
+          request.operation(), request.volume(), request.epoch(), permitted, requester);
     }
 
     /** Sends heartbeats while it waits, so that Temporal does not consider the worker dead. */
-    private Reply asked(Command command) throws InterruptedException {
-      Gate answered = time.gate();
-      Thread beating = time.fork("beat " + order.operation(), () -> beatUntil(answered));
+    private Reply call(Command command) throws InterruptedException {
+      WakeSignal answered = env.newSignal();
+      Thread heartbeats = env.fork("beat " + request.operation(), () -> heartbeatUntil(answered));
       try {
-        return calls.asked(order.server(), command);
+        return calls.callRaw(request.server(), command);
       } finally {
-        answered.open();
-        beating.join();
+        answered.signal();
+        heartbeats.join();
       }
     }
 
-    private void beatUntil(Gate answered) {
+    private void heartbeatUntil(WakeSignal answered) {
       try {
         while (!answered.await(SILENCE)) {
-          progress = progress.failing(time.now(), "%s does not answer".formatted(order.server()));
-          beat();
+          progress = progress.failing(env.now(), "%s does not answer".formatted(request.server()));
+          heartbeat();
         }
       } catch (ActivityCompletionException e) {
         // The watcher thread will see the cancellation at its next heartbeat.
@@ -179,58 +185,61 @@ public final class OperationActivitiesImpl implements OperationActivities {
 
     private static boolean isUnknown(Reply reply) {
       return reply instanceof Reply.Refused refused
-          && refused.refusal().code() == RefusalCode.UNKNOWN_OPERATION;
+          && refused.error().code() == ErrorCode.UNKNOWN_OPERATION;
     }
 
     private void renewHold() {
-      if (order.heldGid().isEmpty()) return;
-      long now = time.nanos();
+      if (request.heldGid().isEmpty()) return;
+      long now = env.nanoTime();
       boolean isFresh =
-          heldNanos.isPresent() && now - heldNanos.getAsLong() < HOLD_RENEWED_EVERY.toNanos();
+          heldNanos.isPresent() && now - heldNanos.getAsLong() < HOLD_RENEWAL_INTERVAL.toNanos();
       if (isFresh) return;
-      takeHold(order);
+      takeHold(request);
       heldNanos = OptionalLong.of(now);
     }
 
-    private void beat() {
-      raiseOrEndAlarm(StallAlarms.isStalled(progress.lastProgress(), time.now()));
-      progress = tellRun(context, time, progress);
+    private void heartbeat() {
+      updateAlarm(StallReporter.isStalled(progress.lastProgress(), env.now()));
+      progress = reportProgress(context, env, progress);
       context.heartbeat(progress);
     }
 
-    private void raiseOrEndAlarm(boolean stalled) {
+    private void updateAlarm(boolean stalled) {
       if (stalled == progress.alarmed()) return;
       progress = progress.withAlarm(stalled);
-      alarms.tell(context, order, progress);
+      stallReporter.report(context, request, progress);
     }
   }
 
   /** Sends the progress to the run if an update is due, and records what was sent. */
-  static OperationProgress tellRun(
-      ActivityExecutionContext context, Time time, OperationProgress progress) {
-    Instant now = time.now();
-    LastNews last = progress.told();
-    if (last == null) return progress.telling(LastNews.nothing(now));
-    String trouble = progress.trouble();
-    if (!last.isDue(now, progress.bytesDone(), trouble)) return progress;
-    LastNews told = last.again(now, progress.bytesDone(), trouble);
+  static OperationProgress reportProgress(
+      ActivityExecutionContext context, Env env, OperationProgress progress) {
+    Instant now = env.now();
+    ProgressThrottle last = progress.throttle();
+    if (last == null) return progress.withThrottle(ProgressThrottle.initial(now));
+    String error = progress.waitReason();
+    if (!last.isDue(now, progress.bytesDone(), error)) return progress;
+    ProgressThrottle notified = last.afterUpdate(now, progress.bytesDone(), error);
     Instant scheduled = Instant.ofEpochMilli(context.getInfo().getScheduledTimestamp());
-    Signals.send(
-        context, time, "news", new StepNews(scheduled, told.times(), progress.far(now), trouble));
-    return progress.telling(told);
+    SignalSender.send(
+        context,
+        env,
+        "news",
+        new ProgressUpdate(scheduled, notified.times(), progress.formatProgress(now), error));
+    return progress.withThrottle(notified);
   }
 
   /** Extracts the one-sentence reason. The rest of the refusal is shown elsewhere. */
-  static String reason(ApplicationFailure failure) {
-    return RefusalFailure.refusal(failure)
-        .map(Refusal::message)
+  static String failureReason(ApplicationFailure failure) {
+    return ApplicationFailures.error(failure)
+        .map(ErrorInfo::message)
         .orElseGet(failure::getOriginalMessage);
   }
 
-  private static Refusal cancelledElsewhere(Order order) {
-    return Refusal.of(RefusalCode.CANCELLED, "the operation was cancelled on its server")
-        .attempted("%s of %s".formatted(order.work().kind().word(), order.volume()))
-        .found("%s at %s is cancelled".formatted(order.operation(), order.server()))
+  private static ErrorInfo externalCancelError(OperationRequest request) {
+    return ErrorInfo.of(ErrorCode.CANCELLED, "the operation was cancelled on its server")
+        .attempted("%s of %s".formatted(request.work().kind().externalName(), request.volume()))
+        .found("%s at %s is cancelled".formatted(request.operation(), request.server()))
         .next("start a new run, which will reuse the data already copied");
   }
 
@@ -238,31 +247,34 @@ public final class OperationActivitiesImpl implements OperationActivities {
    * The delay before the next poll. It starts short, to detect quick completions promptly, and then
    * grows, so that long operations need few polls.
    */
-  static Duration pollAfter(Duration taken) {
-    Duration part = taken.dividedBy(POLL_PART);
-    if (part.compareTo(POLL_SOONEST) < 0) return POLL_SOONEST;
-    return part.compareTo(POLL_LATEST) > 0 ? POLL_LATEST : part;
+  static Duration pollDelay(Duration taken) {
+    Duration part = taken.dividedBy(POLL_DIVISOR);
+    if (part.compareTo(POLL_INTERVAL_MIN) < 0) return POLL_INTERVAL_MIN;
+    return part.compareTo(POLL_INTERVAL_MAX) > 0 ? POLL_INTERVAL_MAX : part;
   }
 
   @Override
-  public void cancel(Order order) {
-    long begunNanos = time.nanos();
-    Reply reply = askToCancel(order);
-    while (reply instanceof Reply.Operation found && found.report().running()) {
-      sleep(pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
-      reply = calls.asked(order.server(), new Command.Watch(order.operation(), order.volume()));
+  public void cancel(OperationRequest request) {
+    long startNanos = env.nanoTime();
+    Reply reply = requestCancel(request);
+    while (reply instanceof Reply.Operation found && found.report().isRunning()) {
+      sleep(pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
+      reply =
+          calls.callRaw(
+              request.server(), new Command.WatchOperation(request.operation(), request.volume()));
     }
     boolean over =
         reply instanceof Reply.Operation
-            || (reply instanceof Reply.Refused refused && isGone(refused.refusal().code()));
-    if (!over) throw ServerCalls.unexpected(order, reply);
+            || (reply instanceof Reply.Refused refused && isGone(refused.error().code()));
+    if (!over) throw ActivityRpcClient.unexpectedReply(request, reply);
   }
 
-  private Reply askToCancel(Order order) {
+  private Reply requestCancel(OperationRequest request) {
     try {
-      return calls.asked(order.server(), new Command.Cancel(order.operation(), order.volume()));
+      return calls.callRaw(
+          request.server(), new Command.CancelOperation(request.operation(), request.volume()));
     } catch (ApplicationFailure unreachable) {
-      leaveCancel(order);
+      deferCancel(request);
       throw unreachable;
     }
   }
@@ -271,27 +283,27 @@ public final class OperationActivitiesImpl implements OperationActivities {
    * Records the cancellation in the catalog, which the server checks before resuming the operation
    * (rule G6). If the catalog update also fails, the activity is retried.
    */
-  private void leaveCancel(Order order) {
+  private void deferCancel(OperationRequest request) {
     String run = Activity.getExecutionContext().getInfo().getWorkflowRunId();
     boolean timedOut = Thread.interrupted(); // set if a hung server caused a timeout
     try {
-      calls.askIfThere(
-          Servers.CATALOG, new Command.LeaveCancel(order.operation(), run), Reply.Done.class);
+      calls.callIfReachable(
+          ServerRpc.CATALOG, new Command.QueueCancel(request.operation(), run), Reply.Done.class);
     } finally {
       if (timedOut) Thread.currentThread().interrupt();
     }
   }
 
   /** The operation never started, or was ended by a newer epoch: there is nothing to stop. */
-  private static boolean isGone(RefusalCode code) {
-    return code == RefusalCode.UNKNOWN_OPERATION
-        || code == RefusalCode.UNKNOWN_VOLUME
-        || code.advice() == RefusalCode.Advice.FENCED;
+  private static boolean isGone(ErrorCode code) {
+    return code == ErrorCode.UNKNOWN_OPERATION
+        || code == ErrorCode.UNKNOWN_VOLUME
+        || code.retryAdvice() == ErrorCode.RetryAdvice.FENCED;
   }
 
   private void sleep(Duration duration) {
     try {
-      time.sleep(duration);
+      env.sleep(duration);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -299,19 +311,19 @@ public final class OperationActivitiesImpl implements OperationActivities {
   }
 
   @Override
-  public void takeHold(Order order) {
-    calls.ask(
-        order.server(),
+  public void takeHold(OperationRequest request) {
+    calls.call(
+        request.server(),
         new Command.TakeHold(
-            order.operation(), order.volume(), order.heldGid().orElseThrow(), HOLD_FOR),
+            request.operation(), request.volume(), request.heldGid().orElseThrow(), HOLD_DURATION),
         Reply.Done.class);
   }
 
   @Override
-  public void releaseHold(Order order) {
-    calls.ask(
-        order.server(),
-        new Command.ReleaseHold(order.operation(), order.volume()),
+  public void releaseHold(OperationRequest request) {
+    calls.call(
+        request.server(),
+        new Command.ReleaseHold(request.operation(), request.volume()),
         Reply.Done.class);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.activity;
 
 import io.backstay.model.OperationReport;
-import io.backstay.model.Waiting;
+import io.backstay.model.WaitReason;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
@@ -16,7 +16,7 @@ import java.util.Locale;
  *     (rule K4)
  * @param failing reason for these failures, or null
  * @param alarmed whether an alarm is active
- * @param told last update that the run received, or null
+ * @param throttle last update that the run received, or null
  */
 public record OperationProgress(
     String operation,
@@ -32,12 +32,12 @@ public record OperationProgress(
     Instant failingSince,
     String failing,
     boolean alarmed,
-    LastNews told) {
+    ProgressThrottle throttle) {
 
-  static OperationProgress none(OperationActivities.Order order, Instant since) {
+  static OperationProgress initial(OperationActivities.OperationRequest request, Instant since) {
     return new OperationProgress(
-        order.operation(),
-        order.server(),
+        request.operation(),
+        request.server(),
         "UNKNOWN",
         "",
         0,
@@ -59,11 +59,11 @@ public record OperationProgress(
   }
 
   /** The state after the server responded with nothing new. */
-  OperationProgress answered() {
-    return failingSince == null ? this : waiting(waiting, lastProgress).telling(told);
+  OperationProgress afterReply() {
+    return failingSince == null ? this : waiting(waiting, lastProgress).withThrottle(throttle);
   }
 
-  OperationProgress seen(OperationReport report) {
+  OperationProgress withReport(OperationReport report) {
     return new OperationProgress(
         operation,
         server,
@@ -74,27 +74,27 @@ public record OperationProgress(
         report.bytesSent(),
         report.bytesResent(),
         report.lastProgress(),
-        report.waiting().map(Waiting::toString).orElse(null),
+        report.waiting().map(WaitReason::toString).orElse(null),
         null,
         null,
         alarmed,
-        told);
+        throttle);
   }
 
   OperationProgress withAlarm(boolean raised) {
-    return with(failingSince, failing, raised, told);
+    return with(failingSince, failing, raised, throttle);
   }
 
   OperationProgress failing(Instant now, String cause) {
-    return with(failingSince == null ? now : failingSince, cause, alarmed, told);
+    return with(failingSince == null ? now : failingSince, cause, alarmed, throttle);
   }
 
-  OperationProgress telling(LastNews newTold) {
-    return with(failingSince, failing, alarmed, newTold);
+  OperationProgress withThrottle(ProgressThrottle newThrottle) {
+    return with(failingSince, failing, alarmed, newThrottle);
   }
 
   private OperationProgress with(
-      Instant newSince, String newFailing, boolean raised, LastNews newTold) {
+      Instant newSince, String newFailing, boolean raised, ProgressThrottle newThrottle) {
     return new OperationProgress(
         operation,
         server,
@@ -109,17 +109,17 @@ public record OperationProgress(
         newSince,
         newFailing,
         raised,
-        newTold);
+        newThrottle);
   }
 
   /** The reason for waiting, in the format of server reports; null while there is progress. */
-  String trouble() {
+  String waitReason() {
     if (failingSince == null) return operation.isEmpty() ? null : waiting;
     return "since %s: %s".formatted(failingSince.truncatedTo(ChronoUnit.SECONDS), failing);
   }
 
   /** The progress as text; null if the operation does not count bytes. */
-  String far(Instant now) {
+  String formatProgress(Instant now) {
     if (bytesTotal <= 0) return null;
     return "%s of %s (%d %%) at %s"
         .formatted(

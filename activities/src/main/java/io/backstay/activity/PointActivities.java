@@ -2,7 +2,7 @@ package io.backstay.activity;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeRecord;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 import java.time.Instant;
@@ -18,18 +18,18 @@ public interface PointActivities {
    * @param time time of the point, if known; a point with the same gid and a different time does
    *     not match
    */
-  record Awaited(
+  record AwaitedPoint(
       String volume,
       long gid,
       List<String> archives,
       Optional<String> storage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> time) {
-    public Awaited(String volume, long gid, List<String> archives, Optional<String> storage) {
+    public AwaitedPoint(String volume, long gid, List<String> archives, Optional<String> storage) {
       this(volume, gid, archives, storage, Optional.empty());
     }
 
-    public Awaited {
-      Names.require("volume", volume);
+    public AwaitedPoint {
+      Names.requireValid("volume", volume);
       archives = List.copyOf(archives);
       if (archives.isEmpty())
         throw new IllegalArgumentException("%s has no archive to wait for".formatted(volume));
@@ -43,9 +43,9 @@ public interface PointActivities {
    * @return name of that archive
    */
   @ActivityMethod(name = "AwaitPoint")
-  String awaitPoint(Awaited point);
+  String awaitPoint(AwaitedPoint point);
 
   /** {@code kick}: makes the storage and the proxies of a volume retry failed transfers now. */
-  @ActivityMethod(name = "SendAgain")
-  void sendAgain(ProtectionRecord record);
+  @ActivityMethod(name = "RetryTransfers")
+  void retryTransfers(VolumeRecord record);
 }

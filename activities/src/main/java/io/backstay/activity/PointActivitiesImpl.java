@@ -1,8 +1,8 @@
 package io.backstay.activity;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.seam.Time;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.temporal.activity.Activity;
@@ -18,23 +18,23 @@ import java.util.Optional;
 /** Implements {@link PointActivities} with commands to the archives. */
 public final class PointActivitiesImpl implements PointActivities {
   /** How often to check whether the point can still arrive. */
-  private static final Duration LOST_EVERY = Duration.ofSeconds(10);
+  private static final Duration LOSS_CHECK_INTERVAL = Duration.ofSeconds(10);
 
-  private final ServerCalls calls;
-  private final Time time;
+  private final ActivityRpcClient calls;
+  private final Env env;
 
-  public PointActivitiesImpl(ServerCalls calls, Time time) {
+  public PointActivitiesImpl(ActivityRpcClient calls, Env env) {
     this.calls = calls;
-    this.time = time;
+    this.env = env;
   }
 
   @Override
-  public String awaitPoint(Awaited point) {
+  public String awaitPoint(AwaitedPoint point) {
     Watcher watcher = new Watcher(point, Activity.getExecutionContext());
     try {
-      return watcher.untilRestorable();
+      return watcher.awaitRestorable();
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(
+      throw TemporalOutageDetector.classify(
           e, "the wait for gid %d of %s will resume".formatted(point.gid(), point.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -44,60 +44,61 @@ public final class PointActivitiesImpl implements PointActivities {
 
   /** Skips unreachable servers, because they resume sending on their own when they come back. */
   @Override
-  public void sendAgain(ProtectionRecord record) {
+  public void retryTransfers(VolumeRecord record) {
     calls.kick(record);
   }
 
   private final class Watcher {
-    private final Awaited point;
+    private final AwaitedPoint point;
     private final ActivityExecutionContext context;
-    private final BaseCheck base;
-    private final long begunNanos = time.nanos();
+    private final BaseDamageChecker base;
+    private final long startNanos = env.nanoTime();
     private OperationProgress progress;
-    private long lookedNanos = begunNanos;
+    private long polledNanos = startNanos;
 
-    Watcher(Awaited point, ActivityExecutionContext context) {
+    Watcher(AwaitedPoint point, ActivityExecutionContext context) {
       this.point = point;
-      this.base = new BaseCheck(calls, point.volume());
+      this.base = new BaseDamageChecker(calls, point.volume());
       this.context = context;
       Instant scheduled = Instant.ofEpochMilli(context.getInfo().getScheduledTimestamp());
       this.progress =
           context
               .getHeartbeatDetails(OperationProgress.class)
-              .orElseGet(() -> OperationProgress.waiting(waiting(point), scheduled));
+              .orElseGet(() -> OperationProgress.waiting(waitReason(point), scheduled));
     }
 
-    String untilRestorable() throws InterruptedException {
+    String awaitRestorable() throws InterruptedException {
       while (true) {
-        Optional<String> archive = look();
+        Optional<String> archive = poll();
         if (archive.isPresent()) return archive.get();
-        Optional<String> late = unlessLost();
+        Optional<String> late = checkForLoss();
         if (late.isPresent()) return late.get();
-        beat();
-        time.sleep(OperationActivitiesImpl.pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
+        heartbeat();
+        env.sleep(OperationActivitiesImpl.pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
       }
     }
 
     /**
      * Looks for evidence that the log is lost, and then asks the archives once more, because the
-     * point may have arrived in the meantime (see {@link LostLog}).
+     * point may have arrived in the meantime (see {@link LostLogDetector}).
      */
-    private Optional<String> unlessLost() {
-      if (time.nanos() - lookedNanos < LOST_EVERY.toNanos()) return Optional.empty();
-      lookedNanos = time.nanos();
-      Optional<Refusal> lost = new LostLog(calls, point).evidence().or(this::withoutBase);
+    private Optional<String> checkForLoss() {
+      if (env.nanoTime() - polledNanos < LOSS_CHECK_INTERVAL.toNanos()) return Optional.empty();
+      polledNanos = env.nanoTime();
+      Optional<ErrorInfo> lost =
+          new LostLogDetector(calls, point).detect().or(this::findBaseDamage);
       if (lost.isEmpty()) return Optional.empty();
       for (String archive : point.archives()) {
-        if (has(archive)) return Optional.of(archive);
+        if (hasPoint(archive)) return Optional.of(archive);
       }
-      throw RefusalFailure.of(lost.get());
+      throw ApplicationFailures.of(lost.get());
     }
 
     /** Returns a refusal if no archive can produce the point because of damaged data. */
-    private Optional<Refusal> withoutBase() {
-      Optional<Refusal> first = Optional.empty();
+    private Optional<ErrorInfo> findBaseDamage() {
+      Optional<ErrorInfo> first = Optional.empty();
       for (String archive : point.archives()) {
-        Optional<Refusal> damage = base.lastingDamage(archive);
+        Optional<ErrorInfo> damage = base.findLastingDamage(archive);
         if (damage.isEmpty()) return damage;
         first = first.or(() -> damage);
       }
@@ -108,13 +109,13 @@ public final class PointActivitiesImpl implements PointActivities {
      * Returns the archive that has the point. Fails if no archive responds (rule K4), or if the
      * point depends on damaged data at every responding archive.
      */
-    private Optional<String> look() {
+    private Optional<String> poll() {
       List<ApplicationFailure> failures = new ArrayList<>();
-      List<Refusal> damages = new ArrayList<>();
+      List<ErrorInfo> damages = new ArrayList<>();
       for (String archive : point.archives()) {
         try {
-          if (!has(archive)) continue;
-          Optional<Refusal> damage = base.damage(archive);
+          if (!hasPoint(archive)) continue;
+          Optional<ErrorInfo> damage = base.findDamage(archive);
           if (damage.isEmpty()) return Optional.of(archive);
           damages.add(damage.get());
         } catch (ApplicationFailure e) {
@@ -122,25 +123,25 @@ public final class PointActivitiesImpl implements PointActivities {
         }
       }
       if (!damages.isEmpty() && damages.size() + failures.size() == point.archives().size())
-        throw RefusalFailure.of(damages.getFirst());
+        throw ApplicationFailures.of(damages.getFirst());
       if (failures.size() < point.archives().size()) {
-        progress = progress.answered();
+        progress = progress.afterReply();
         return Optional.empty();
       }
-      ApplicationFailure failure = worthMost(failures);
-      progress = progress.failing(time.now(), OperationActivitiesImpl.reason(failure));
-      beat(); // The next attempt needs to know when the wait started.
+      ApplicationFailure failure = mostRelevantFailure(failures);
+      progress = progress.failing(env.now(), OperationActivitiesImpl.failureReason(failure));
+      heartbeat(); // The next attempt needs to know when the wait started.
       throw failure;
     }
 
-    private void beat() {
-      progress = OperationActivitiesImpl.tellRun(context, time, progress);
+    private void heartbeat() {
+      progress = OperationActivitiesImpl.reportProgress(context, env, progress);
       context.heartbeat(progress);
     }
 
-    private boolean has(String archive) {
-      Command ask = Command.ListPoints.of(point.volume(), point.gid());
-      return calls.ask(archive, ask, Reply.Points.class).points().stream()
+    private boolean hasPoint(String archive) {
+      Command command = Command.ListPoints.of(point.volume(), point.gid());
+      return calls.call(archive, command, Reply.Points.class).points().stream()
           .anyMatch(found ->
               found.gid() == point.gid()
                   && found.clean()
@@ -148,13 +149,13 @@ public final class PointActivitiesImpl implements PointActivities {
     }
   }
 
-  private static String waiting(Awaited point) {
+  private static String waitReason(AwaitedPoint point) {
     return "%s to receive gid %d of %s"
         .formatted(String.join(" or ", point.archives()), point.gid(), point.volume());
   }
 
   /** Prefers a transient failure, because it is worth retrying. */
-  private static ApplicationFailure worthMost(List<ApplicationFailure> failures) {
+  private static ApplicationFailure mostRelevantFailure(List<ApplicationFailure> failures) {
     return failures.stream()
         .filter(failure -> !failure.isNonRetryable())
         .findFirst()

@@ -1,9 +1,9 @@
 package io.backstay.activity;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Reservation;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 
@@ -38,8 +38,8 @@ public interface ReservationActivities {
   @ActivityMethod(name = "EndRun")
   void endRun(String originalRunId);
 
-  @ActivityMethod(name = "WriteProtection")
-  Signed writeProtection(long epoch, ProtectionRecord record);
+  @ActivityMethod(name = "WriteVolumeRecord")
+  SignedContent writeVolumeRecord(long epoch, VolumeRecord record);
 
   /**
    * Recreates the record of a cleared volume, preserving the volume's identity.
@@ -47,8 +47,8 @@ public interface ReservationActivities {
    * @param epoch the highest epoch that any server has seen for this name
    */
   @ActivityMethod(name = "AdoptVolume")
-  Signed adopt(ProtectionRecord record, long epoch);
+  SignedContent adopt(VolumeRecord record, long epoch);
 
-  @ActivityMethod(name = "RemoveProtection")
-  void removeProtection(long epoch, String volume);
+  @ActivityMethod(name = "RemoveVolumeRecord")
+  void removeVolumeRecord(long epoch, String volume);
 }

@@ -1,12 +1,12 @@
 package io.backstay.activity;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Reservation;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,29 +19,29 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
    * Limits immediate attempts when other runs reserve the volume first. After that, Temporal
    * retries the activity.
    */
-  private static final int TURNS_MAX = 3;
+  private static final int ATTEMPTS_MAX = 3;
 
-  private final ServerCalls calls;
-  private final Holders holders;
+  private final ActivityRpcClient calls;
+  private final RunLiveness liveness;
 
-  public ReservationActivitiesImpl(ServerCalls calls, Holders holders) {
+  public ReservationActivitiesImpl(ActivityRpcClient calls, RunLiveness liveness) {
     this.calls = calls;
-    this.holders = holders;
+    this.liveness = liveness;
   }
 
   @Override
   public Reservation reserve(Request request) {
-    if (request.operation().needsRecord()) calls.volume(request.volume());
+    if (request.operation().needsRecord()) calls.lookUpVolume(request.volume());
     Optional<Long> supersedes = Optional.empty();
-    for (int turn = 1; ; turn++) {
-      Reply reply = calls.asked(Servers.CATALOG, command(request, supersedes));
+    for (int attempt = 1; ; attempt++) {
+      Reply reply = calls.callRaw(ServerRpc.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
-      supersedes = Optional.of(overHolder(request, reply, turn).epoch());
+      supersedes = Optional.of(supersedeHolder(request, reply, attempt).epoch());
     }
   }
 
-  private static Command.Reserve command(Request request, Optional<Long> supersedes) {
-    return new Command.Reserve(
+  private static Command.ReserveVolume command(Request request, Optional<Long> supersedes) {
+    return new Command.ReserveVolume(
         request.volume(),
         request.operation(),
         request.workflowId(),
@@ -54,19 +54,19 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
    * Returns the holder if its run has finished, or is the requesting run. Fails if another run is
    * open, or on any other reply.
    */
-  private Reservation overHolder(Request request, Reply reply, int turn) {
+  private Reservation supersedeHolder(Request request, Reply reply, int attempt) {
     if (!(reply instanceof Reply.Refused refused)) {
       throw new IllegalStateException("unexpected reply to a reservation request: " + reply);
     }
-    boolean conflict = refused.refusal().code() == RefusalCode.ALREADY_RUNNING;
-    if (!conflict || refused.holder().isEmpty() || turn == TURNS_MAX) {
-      throw ServerCalls.failure(refused);
+    boolean conflict = refused.error().code() == ErrorCode.ALREADY_RUNNING;
+    if (!conflict || refused.holder().isEmpty() || attempt == ATTEMPTS_MAX) {
+      throw ActivityRpcClient.toFailure(refused);
     }
     Reservation holder = refused.holder().get();
     // A run that was started again may still hold the reservation of a later step (rule C1).
     if (holder.originalRunId().equals(request.originalRunId())) return holder;
-    if (holders.isOpen(holder.workflowId(), holder.originalRunId()))
-      throw ServerCalls.failure(refused);
+    if (liveness.isOpen(holder.workflowId(), holder.originalRunId()))
+      throw ActivityRpcClient.toFailure(refused);
     LOG.warn(
         "{} is reserved by {} (run {}, epoch {}), which has ended; taking over the reservation",
         holder.volume(),
@@ -78,40 +78,43 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
 
   @Override
   public void release(String volume, long epoch) {
-    calls.ask(Servers.CATALOG, new Command.Release(volume, epoch), Reply.Done.class);
+    calls.call(ServerRpc.CATALOG, new Command.ReleaseReservation(volume, epoch), Reply.Done.class);
   }
 
   @Override
   public void endRun(String originalRunId) {
-    calls.ask(Servers.CATALOG, new Command.EndRun(originalRunId), Reply.Done.class);
+    calls.call(ServerRpc.CATALOG, new Command.EndRun(originalRunId), Reply.Done.class);
   }
 
   @Override
-  public Signed writeProtection(long epoch, ProtectionRecord record) {
+  public SignedContent writeVolumeRecord(long epoch, VolumeRecord record) {
     return calls
-        .ask(Servers.CATALOG, new Command.WriteProtection(epoch, record), Reply.SignedRecord.class)
+        .call(
+            ServerRpc.CATALOG,
+            new Command.WriteVolumeRecord(epoch, record),
+            Reply.SignedRecord.class)
         .record();
   }
 
   @Override
-  public Signed adopt(ProtectionRecord record, long epoch) {
+  public SignedContent adopt(VolumeRecord record, long epoch) {
 
     // An earlier attempt may have written the record, or the volume was only partly cleared.
-    for (Signed known :
+    for (SignedContent known :
         calls
-            .ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class)
-            .protections()) {
-      ProtectionRecord protectionRecord = ServerCalls.read(known);
-      if (protectionRecord.volume().equals(record.volume())
-          && protectionRecord.born().equals(record.born())) return known;
+            .call(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class)
+            .volumeRecords()) {
+      VolumeRecord volumeRecord = ActivityRpcClient.readVolume(known);
+      if (volumeRecord.volume().equals(record.volume())
+          && volumeRecord.createdVersion().equals(record.createdVersion())) return known;
     }
     return calls
-        .ask(Servers.CATALOG, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)
+        .call(ServerRpc.CATALOG, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)
         .record();
   }
 
   @Override
-  public void removeProtection(long epoch, String volume) {
-    calls.ask(Servers.CATALOG, new Command.RemoveProtection(epoch, volume), Reply.Done.class);
+  public void removeVolumeRecord(long epoch, String volume) {
+    calls.call(ServerRpc.CATALOG, new Command.RemoveVolumeRecord(epoch, volume), Reply.Done.class);
   }
 }

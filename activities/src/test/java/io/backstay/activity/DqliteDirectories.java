@@ -1,6 +1,6 @@
 package io.backstay.activity;
 
-import io.backstay.dqlite.CopyReader;
+import io.backstay.dqlite.NodeDirectoryReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ public record DqliteDirectories(Path parent) {
     return Stream.of("one", "two")
         .map(name -> {
           try {
-            return CopyReader.read(parent.resolve(name)).end().index();
+            return NodeDirectoryReader.read(parent.resolve(name)).endPosition().index();
           } catch (IOException e) {
             return 0L;
           }

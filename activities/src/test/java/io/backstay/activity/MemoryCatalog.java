@@ -1,19 +1,19 @@
 package io.backstay.activity;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.Exclusion;
-import io.backstay.model.History;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.OpenRun;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
-import io.backstay.seam.Time;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
@@ -36,18 +36,19 @@ import java.util.function.BinaryOperator;
  * The catalog of {@link MemoryServers}, with reservations and records according to rules K1 and K2.
  */
 final class MemoryCatalog {
-  private static final CatalogMark MARK = new CatalogMark(new History("0000000a", List.of()), 1);
+  private static final CatalogVersion MARK =
+      new CatalogVersion(new GroupHistory("0000000a", List.of()), 1);
 
   /** No test here checks this grant's signature. */
-  private static final Signed GRANT =
-      new Signed(
+  private static final SignedContent GRANT =
+      new SignedContent(
           Bytes.of(Base64.getDecoder().decode(MemoryServers.GRANT_IN_JSON)),
           Bytes.of(new byte[] {2}),
           Bytes.of(new byte[] {3}));
 
-  private final Time time;
+  private final Env env;
   private final List<ServerRecord> servers;
-  private final Map<String, ProtectionRecord> records = new TreeMap<>();
+  private final Map<String, VolumeRecord> records = new TreeMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
   private final List<Reservation> held = new ArrayList<>();
   private final Map<String, ScheduleRecord> schedules = new TreeMap<>();
@@ -64,8 +65,8 @@ final class MemoryCatalog {
   /** Whether an operator approves each run as soon as it begins. */
   boolean isApproving = true;
 
-  MemoryCatalog(Time time, List<ServerRecord> servers) {
-    this.time = time;
+  MemoryCatalog(Env env, List<ServerRecord> servers) {
+    this.env = env;
     this.servers = servers;
   }
 
@@ -74,15 +75,15 @@ final class MemoryCatalog {
     return server;
   }
 
-  Reply answer(Command command) throws RefusedException {
+  Reply answer(Command command) throws BackstayException {
     return switch (command) {
       case Command.ReadCatalog _ -> all();
-      case Command.Reserve reserve -> reserve(reserve);
-      case Command.Release release -> {
+      case Command.ReserveVolume reserve -> reserve(reserve);
+      case Command.ReleaseReservation release -> {
         for (Reservation it : held()) {
           if (!it.volume().equals(release.volume()) || it.epoch() != release.epoch()) continue;
           held.remove(it);
-          if (it.operation().destroys()) end(it.originalRunId());
+          if (it.operation().isDestructive()) end(it.originalRunId());
         }
         yield new Reply.Done();
       }
@@ -90,24 +91,24 @@ final class MemoryCatalog {
         end(end.originalRunId());
         yield new Reply.Done();
       }
-      case Command.WithdrawPaths(String cluster) -> {
+      case Command.RevokePaths(String cluster) -> {
         withdrawn.add(cluster);
         yield new Reply.Done();
       }
       case Command.FindGrant find ->
-          new Reply.Granted(
+          new Reply.GrantLookup(
               isApproving && !ended.contains(find.originalRunId())
                   ? Optional.of(GRANT)
                   : Optional.empty());
-      case Command.WriteProtection write -> write(write);
+      case Command.WriteVolumeRecord write -> write(write);
       case Command.AdoptVolume adopt -> {
         String volume = adopt.record().volume();
         if (records.containsKey(volume))
-          throw new RefusedException(RefusalCode.ALREADY_EXISTS, "there is a " + volume);
+          throw new BackstayException(ErrorCode.ALREADY_EXISTS, "there is a " + volume);
         records.put(volume, adopt.record().withVersion(adopt.record().version() + 1));
         yield new Reply.SignedRecord(sign(records.get(volume)));
       }
-      case Command.RemoveProtection remove -> {
+      case Command.RemoveVolumeRecord remove -> {
         fence(remove.volume(), remove.epoch());
         records.remove(remove.volume());
         yield new Reply.Done();
@@ -128,12 +129,12 @@ final class MemoryCatalog {
       }
       case Command.RecordRun(OpenRun run) -> recordRun(run);
       case Command.CancelRun(String workflowId) -> cancelRun(workflowId);
-      case Command.ForgetRun(String originalRunId) -> {
+      case Command.RemoveRun(String originalRunId) -> {
         open.remove(originalRunId);
         yield new Reply.Done();
       }
       case Command.ListOpenRuns _ -> new Reply.OpenRuns(List.copyOf(open.values()));
-      default -> throw new RefusedException(RefusalCode.UNSUPPORTED, "not for a catalog");
+      default -> throw new BackstayException(ErrorCode.UNSUPPORTED, "not for a catalog");
     };
   }
 
@@ -150,7 +151,7 @@ final class MemoryCatalog {
         given.originalRunId(),
         given,
         (known, _) ->
-            known.with(known.plan().or(given::plan), known.cancelled() || given.cancelled()));
+            known.withState(known.plan().or(given::plan), known.cancelled() || given.cancelled()));
     given
         .schedule()
         .filter(schedules::containsKey)
@@ -164,12 +165,12 @@ final class MemoryCatalog {
         List.copyOf(open.values()).reversed().stream()
             .filter(run -> run.workflowId().equals(workflowId))
             .findFirst()
-            .map(run -> run.with(run.plan(), true));
+            .map(run -> run.withState(run.plan(), true));
     cancelled.ifPresent(run -> open.put(run.originalRunId(), run));
     return new Reply.OpenRuns(cancelled.stream().toList());
   }
 
-  private Reply reserve(Command.Reserve wanted) {
+  private Reply reserve(Command.ReserveVolume wanted) {
     for (Reservation holder : List.copyOf(held)) {
       if (!holder.volume().equals(wanted.volume())) continue;
       boolean same =
@@ -179,9 +180,9 @@ final class MemoryCatalog {
       if (same) return new Reply.Reserved(holder);
       if (wanted.supersedes().equals(Optional.of(holder.epoch()))) {
         held.remove(holder);
-      } else if (!Exclusion.mayRunBeside(wanted.operation(), holder.operation())) {
+      } else if (!ConcurrencyRules.canRunConcurrently(wanted.operation(), holder.operation())) {
         return new Reply.Refused(
-            Refusal.of(RefusalCode.ALREADY_RUNNING, wanted.volume() + " is held"),
+            ErrorInfo.of(ErrorCode.ALREADY_RUNNING, wanted.volume() + " is held"),
             Optional.of(holder));
       }
     }
@@ -193,34 +194,34 @@ final class MemoryCatalog {
             wanted.originalRunId(),
             wanted.inputHash(),
             epochs.merge(wanted.volume(), 1L, Long::sum),
-            time.now());
+            env.now());
     held.add(given);
     return new Reply.Reserved(given);
   }
 
-  private Reply write(Command.WriteProtection write) throws RefusedException {
-    ProtectionRecord record = write.record();
+  private Reply write(Command.WriteVolumeRecord write) throws BackstayException {
+    VolumeRecord record = write.record();
     fence(record.volume(), write.epoch());
-    ProtectionRecord stored = records.get(record.volume());
+    VolumeRecord stored = records.get(record.volume());
     long version = stored == null ? 0 : stored.version();
     if (!record.equals(stored) && record.version() != version + 1) {
-      throw new RefusedException(RefusalCode.VERSION_CONFLICT, "stored version is " + version);
+      throw new BackstayException(ErrorCode.VERSION_CONFLICT, "stored version is " + version);
     }
     records.put(record.volume(), record);
     return new Reply.SignedRecord(sign(record));
   }
 
-  private void fence(String volume, long epoch) throws RefusedException {
+  private void fence(String volume, long epoch) throws BackstayException {
     if (held.stream().anyMatch(it -> it.volume().equals(volume) && it.epoch() == epoch)) return;
-    throw new RefusedException(RefusalCode.FENCED, "epoch %d lost %s".formatted(epoch, volume));
+    throw new BackstayException(ErrorCode.FENCED, "epoch %d lost %s".formatted(epoch, volume));
   }
 
-  static Signed sign(ProtectionRecord record) {
-    return new Signed(
+  static SignedContent sign(VolumeRecord record) {
+    return new SignedContent(
         Bytes.of(Cbor.write(record)), Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}));
   }
 
-  void put(ProtectionRecord record) {
+  void put(VolumeRecord record) {
     records.put(record.volume(), record);
   }
 
@@ -238,7 +239,7 @@ final class MemoryCatalog {
   }
 
   /** Null if there is none. */
-  ProtectionRecord record(String volume) {
+  VolumeRecord record(String volume) {
     return records.get(volume);
   }
 
@@ -252,7 +253,7 @@ final class MemoryCatalog {
   }
 
   CatalogView view(Instant confirmed) {
-    Map<String, Signed> signed = new HashMap<>();
+    Map<String, SignedContent> signed = new HashMap<>();
     records.forEach((volume, record) -> signed.put(volume, sign(record)));
     return Brief.catalogView(MARK, "g", confirmed, servers, records, signed, held());
   }

@@ -1,10 +1,10 @@
 package io.backstay.activity;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.ExportFacts;
+import io.backstay.wire.ExportInfo;
 import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Map;
@@ -13,24 +13,24 @@ import java.util.TreeMap;
 
 /** The exports of a {@link MemoryServer}. An export is open until it is closed. */
 final class MemoryExports {
-  private final Map<String, ExportFacts> open = new TreeMap<>();
-  private final Time time;
+  private final Map<String, ExportInfo> open = new TreeMap<>();
+  private final Env env;
 
-  MemoryExports(Time time) {
-    this.time = time;
+  MemoryExports(Env env) {
+    this.env = env;
   }
 
-  Reply open(Command.OpenExport wanted) throws RefusedException {
-    ExportFacts known = open.get(wanted.name());
+  Reply open(Command.OpenExport wanted) throws BackstayException {
+    ExportInfo known = open.get(wanted.name());
     if (known == null) {
       known =
-          new ExportFacts(
+          new ExportInfo(
               wanted.name(),
               wanted.volume(),
               wanted.gid(),
               wanted.writable(),
               Optional.of("nbd+unix:///%s?socket=/x".formatted(wanted.name())),
-              time.now(),
+              env.now(),
               Optional.empty(),
               List.of());
       open.put(wanted.name(), known);
@@ -39,7 +39,7 @@ final class MemoryExports {
         known.volume().equals(wanted.volume())
             && known.gid() == wanted.gid()
             && known.writable() == wanted.writable();
-    if (!same) throw new RefusedException(RefusalCode.ALREADY_EXISTS, wanted.name() + " is open");
+    if (!same) throw new BackstayException(ErrorCode.ALREADY_EXISTS, wanted.name() + " is open");
     return new Reply.Exports(List.of(known));
   }
 

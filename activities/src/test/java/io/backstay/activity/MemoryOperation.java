@@ -1,9 +1,9 @@
 package io.backstay.activity;
 
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.Refusal;
-import io.backstay.model.Waiting;
+import io.backstay.model.WaitReason;
 import io.backstay.model.WorkResult;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
@@ -12,17 +12,17 @@ import java.util.Optional;
 
 /** One ledger entry of a {@link MemoryServer}. */
 final class MemoryOperation {
-  final Command.Start start;
+  final Command.StartOperation start;
   final Instant started;
   State state = State.RUNNING;
   long bytesDone;
   long startedAt;
   Instant lastProgress;
   Optional<WorkResult> result = Optional.empty();
-  Optional<Refusal> refusal = Optional.empty();
-  Optional<Waiting> waiting = Optional.empty();
+  Optional<ErrorInfo> refusal = Optional.empty();
+  Optional<WaitReason> waiting = Optional.empty();
 
-  MemoryOperation(Command.Start start, long startedAt, Instant now) {
+  MemoryOperation(Command.StartOperation start, long startedAt, Instant now) {
     this.start = start;
     this.started = now;
     this.lastProgress = now;
@@ -39,7 +39,7 @@ final class MemoryOperation {
     result = Optional.of(with);
   }
 
-  void refuse(Refusal why) {
+  void refuse(ErrorInfo why) {
     state = State.REFUSED;
     refusal = Optional.of(why);
   }
@@ -61,6 +61,6 @@ final class MemoryOperation {
         waiting,
         result,
         refusal,
-        start.asker());
+        start.requester());
   }
 }

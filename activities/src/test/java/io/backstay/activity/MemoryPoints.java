@@ -1,13 +1,13 @@
 package io.backstay.activity;
 
-import io.backstay.model.Heal;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.HealRequest;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RestoreDrill;
-import io.backstay.model.RestoreInPlace;
-import io.backstay.model.Scrub;
-import io.backstay.model.VerifySource;
+import io.backstay.model.RestoreDrillRequest;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.ScrubRequest;
+import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Command;
@@ -53,12 +53,13 @@ final class MemoryPoints {
     its(volume).add(point);
   }
 
-  WorkResult checked(Work.Checking work, String volume, long bytes) {
+  WorkResult checked(Work.IntegrityWork work, String volume, long bytes) {
     return switch (work) {
-      case Heal heal -> new WorkResult.Healed(heal.from(), 1, bytes, 1.5);
-      case Scrub _ -> new WorkResult.Scrubbed(bytes, 0, 0, List.of(), false);
-      case RestoreDrill drill -> new WorkResult.Drilled(drill.gid(), "n0", "test", 5, bytes, 1.5);
-      case VerifySource _ -> verified(volume, bytes);
+      case HealRequest heal -> new WorkResult.Healed(heal.from(), 1, bytes, 1.5);
+      case ScrubRequest _ -> new WorkResult.Scrubbed(bytes, 0, 0, List.of(), false);
+      case RestoreDrillRequest drill ->
+          new WorkResult.Drilled(drill.gid(), "n0", "test", 5, bytes, 1.5);
+      case VerifySourceRequest _ -> verified(volume, bytes);
     };
   }
 
@@ -99,7 +100,7 @@ final class MemoryPoints {
     List<Point> asked = its(list.volume()).stream().filter(list::accepts).toList();
     if (list.around().isPresent()) {
       int next =
-          (int) asked.stream().filter(it -> !it.latest().isAfter(list.around().get())).count();
+          (int) asked.stream().filter(it -> !it.latestTime().isAfter(list.around().get())).count();
       asked = asked.subList(Math.max(0, next - 1), asked.size());
     }
     if (list.newest() > 0) {
@@ -112,14 +113,14 @@ final class MemoryPoints {
     return new Reply.Points(asked.stream().limit(POINTS_MAX).toList(), asked.size() > POINTS_MAX);
   }
 
-  Point find(String volume, long gid) throws RefusedException {
+  Point find(String volume, long gid) throws BackstayException {
     return its(volume).stream()
         .filter(point -> point.gid() == gid)
         .findFirst()
-        .orElseThrow(() -> new RefusedException(RefusalCode.POINT_NOT_FOUND, "no gid " + gid));
+        .orElseThrow(() -> new BackstayException(ErrorCode.POINT_NOT_FOUND, "no gid " + gid));
   }
 
-  void keep(Command.KeepSnapshot keep) throws RefusedException {
+  void keep(Command.KeepSnapshot keep) throws BackstayException {
     Point point = find(keep.volume(), keep.gid());
     its(keep.volume()).replaceAll(it -> it.equals(point) ? marked(point, keep.kept()) : it);
   }
@@ -138,7 +139,7 @@ final class MemoryPoints {
   }
 
   /** The result of an in-place restore: the volume has the same data as the point. */
-  static WorkResult inPlace(RestoreInPlace restore, long bytes) {
+  static WorkResult inPlace(RestoreInPlaceRequest restore, long bytes) {
     return new WorkResult.SourceRestored(
         restore.gid().orElse(1L), Optional.empty(), Optional.empty(), bytes, 1.5, Optional.empty());
   }

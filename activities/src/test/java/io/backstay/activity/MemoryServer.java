@@ -1,16 +1,16 @@
 package io.backstay.activity;
 
-import io.backstay.dqlite.DqliteHomes;
+import io.backstay.dqlite.DqliteCommandHandler;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.PoolWork;
-import io.backstay.model.Waiting;
-import io.backstay.seam.DeviceFacts;
-import io.backstay.seam.Time;
+import io.backstay.model.WaitReason;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.wire.*;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.ScrubFacts;
+import io.backstay.wire.ScrubInfo;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,66 +40,67 @@ final class MemoryServer {
 
   final ServerRecord record;
   final Map<String, MemoryOperation> ledger = new LinkedHashMap<>();
-  final Map<String, ProtectionRecord> volumes = new TreeMap<>();
+  final Map<String, VolumeRecord> volumes = new TreeMap<>();
   final MemoryPoints points = new MemoryPoints();
   final Map<String, Hold> holds = new TreeMap<>();
   final Map<String, Long> devices = new HashMap<>();
-  final Map<String, Reply.LogFacts> logs = new HashMap<>();
-  final Map<String, Reply.SpoolFacts> spools = new HashMap<>();
-  final Map<String, Reply.ChainFacts> chains = new HashMap<>();
+  final Map<String, Reply.LogInfo> logs = new HashMap<>();
+  final Map<String, Reply.SpoolInfo> spools = new HashMap<>();
+  final Map<String, Reply.ChainInfo> chains = new HashMap<>();
   final Map<String, String> damages = new HashMap<>();
-  final Map<String, ScrubFacts> scrubs = new HashMap<>();
+  final Map<String, ScrubInfo> scrubs = new HashMap<>();
   final Map<String, Long> storedBytes = new HashMap<>();
-  final Map<String, Reply.RetentionFacts> retentions = new HashMap<>();
+  final Map<String, Reply.RetentionInfo> retentions = new HashMap<>();
   final Set<String> written = new TreeSet<>();
   boolean stuck;
 
   /** Hashes of each range of each volume. */
   byte[] hash = {0};
 
-  private final Time time;
+  private final Env env;
   private final MemoryServers group;
   private final MemoryExports exports;
   private final Map<String, Instant> commonTimes = new HashMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
   private final Map<String, Long> partial = new HashMap<>();
 
-  MemoryServer(ServerRecord record, Time time, MemoryServers group) {
+  MemoryServer(ServerRecord record, Env env, MemoryServers group) {
     this.record = record;
-    this.time = time;
+    this.env = env;
     this.group = group;
-    this.exports = new MemoryExports(time);
+    this.exports = new MemoryExports(env);
   }
 
-  Reply answer(Command command) throws RefusedException {
+  Reply answer(Command command) throws BackstayException {
     return switch (command) {
-      case Command.Start start -> look(start(start));
-      case Command.Watch watch -> look(find(watch.operation()));
-      case Command.Cancel cancel -> {
+      case Command.StartOperation start -> poll(start(start));
+      case Command.WatchOperation watch -> poll(find(watch.operation()));
+      case Command.CancelOperation cancel -> {
         MemoryOperation operation = find(cancel.operation());
         if (operation.isOpen()) operation.state = State.CANCELLED;
-        yield look(operation);
+        yield poll(operation);
       }
       case Command.ListOperations list ->
           new Reply.Operations(
               ledger.values().stream()
                   .filter(one -> list.volume().map(one.start.volume()::equals).orElse(true))
                   .filter(
-                      one -> list.which() != Command.ListOperations.Which.RUNNING || one.isOpen())
+                      one -> list.filter() != Command.ListOperations.Filter.RUNNING || one.isOpen())
                   .map(one -> one.report(record.name(), total(one.start)))
                   .toList());
       case Command.ExamineDevice examine ->
           new Reply.DeviceFound(examine(examine.path()), null, Optional.empty());
-      case Command.FindOwnPlace find ->
-          new Reply.OwnPlace("/own/" + find.volume() + "/data", "/own/" + find.volume() + "/log");
+      case Command.FindDefaultPaths find ->
+          new Reply.DefaultPaths(
+              "/own/" + find.volume() + "/data", "/own/" + find.volume() + "/log");
       case Command.ListPoints list -> tell(list);
-      case Command.FindRecord find -> {
+      case Command.FindVolumeRecord find -> {
         requireVolume(find.volume());
         Bytes record = Bytes.of(Cbor.write(volumes.get(find.volume())));
         yield new Reply.SignedRecord(
-            new Signed(record, Bytes.of(new byte[0]), Bytes.of(new byte[0])));
+            new SignedContent(record, Bytes.of(new byte[0]), Bytes.of(new byte[0])));
       }
-      case HashRanges hashed -> {
+      case ComputeRangeHashes hashed -> {
         requireVolume(hashed.volume());
         yield new RangeHashes(List.of(Bytes.of(hash)), 0, 0);
       }
@@ -114,55 +115,57 @@ final class MemoryServer {
       case Command.CloseExport close -> exports.close(close);
       case Command.ListExports list -> exports.list(list);
       case DqliteCommand dqlite -> answer(dqlite);
-      case CommonCommand step -> answer(step);
+      case CommonSnapshotCommand step -> answer(step);
       case Command.Kick _ -> new Reply.Done();
-      case Command.Describe _ ->
-          new Reply.ServerFacts(
+      case Command.DescribeServer _ ->
+          new Reply.ServerInfo(
               record.name(),
               record.role(),
-              record.node(),
+              record.host(),
               "g",
               1,
               Instant.EPOCH,
               "test",
               Instant.EPOCH,
-              Optional.of(Brief.diskFacts(1L << 39, 1L << 40, Optional.empty())),
+              Optional.of(Brief.diskInfo(1L << 39, 1L << 40, Optional.empty())),
               Optional.empty(),
               List.of(),
               null,
               Optional.empty());
       case Command.ListVolumes list ->
-          new Reply.Volumes(facts().stream().filter(one -> list.includes(one.volume())).toList());
+          new Reply.Volumes(info().stream().filter(one -> list.includes(one.volume())).toList());
       case Command.TakeHold hold -> {
         points.find(hold.volume(), hold.gid());
         holds.put(
-            hold.operation(), new Hold(hold.operation(), hold.gid(), time.now().plus(hold.keep())));
+            hold.operation(), new Hold(hold.operation(), hold.gid(), env.now().plus(hold.keep())));
         yield new Reply.Done();
       }
       case Command.ReleaseHold hold -> {
         holds.remove(hold.operation());
         yield new Reply.Done();
       }
-      default -> throw new RefusedException(RefusalCode.UNSUPPORTED, "not for " + record.name());
+      default -> throw new BackstayException(ErrorCode.UNSUPPORTED, "not for " + record.name());
     };
   }
 
-  private Reply answer(CommonCommand command) throws RefusedException {
+  private Reply answer(CommonSnapshotCommand command) throws BackstayException {
     for (String volume : command.part().volumes()) requireVolume(volume);
     return switch (command) {
-      case CommonCommand.PrepareCommon _, CommonCommand.AbandonCommon _ -> new Reply.Done();
-      case CommonCommand.AwaitCommon _ -> new Reply.CommonReady(true);
-      case CommonCommand.HoldWrites _ -> new Reply.WritesHeld(time.now());
-      case CommonCommand.ReleaseWrites(var part, Instant at) -> {
+      case CommonSnapshotCommand.PrepareSnapshot _, CommonSnapshotCommand.AbortSnapshot _ ->
+          new Reply.Done();
+      case CommonSnapshotCommand.AwaitPrepared _ -> new Reply.CommonSnapshotReady(true);
+      case CommonSnapshotCommand.HoldWrites _ -> new Reply.WritesHeld(env.now());
+      case CommonSnapshotCommand.ReleaseWrites(var part, Instant at) -> {
         commonTimes.put(part.attempt(), at);
         yield commonCuts(part, volume -> cut(volume, at, false, Optional.empty(), Duration.ZERO));
       }
-      case CommonCommand.RecordCommon(var part, Optional<String> label) ->
+      case CommonSnapshotCommand.CommitSnapshot(var part, Optional<String> label) ->
           commonCuts(part, volume -> group.send(volume, commonTimes.get(part.attempt()), label));
     };
   }
 
-  private static Reply commonCuts(CommonCommand.Part part, Function<String, Point> make) {
+  private static Reply commonCuts(
+      CommonSnapshotCommand.Participant part, Function<String, Point> make) {
     Map<String, Cut> cuts = new TreeMap<>();
     for (String volume : part.volumes()) {
       Point it = make.apply(volume);
@@ -181,50 +184,50 @@ final class MemoryServer {
               Optional.empty(),
               Optional.empty()));
     }
-    return new Reply.CommonCuts(cuts);
+    return new Reply.CommonSnapshotCuts(cuts);
   }
 
   /** Uses real files, because there is no other implementation. */
-  private static Reply answer(DqliteCommand command) throws RefusedException {
-    if (command instanceof DqliteCommand.PutAsideDqlite aside) requireGrant(aside.grant());
+  private static Reply answer(DqliteCommand command) throws BackstayException {
+    if (command instanceof DqliteCommand.QuarantineDqlite aside) requireGrant(aside.grant());
     try {
-      return new DqliteHomes(_ -> Optional.empty()).answer(command);
+      return new DqliteCommandHandler(_ -> Optional.empty()).handle(command);
     } catch (IOException e) {
-      throw new RefusedException(RefusalCode.UNUSABLE_PATH, e.toString());
+      throw new BackstayException(ErrorCode.UNUSABLE_PATH, e.toString());
     }
   }
 
-  private MemoryOperation find(String id) throws RefusedException {
+  private MemoryOperation find(String id) throws BackstayException {
     MemoryOperation operation = ledger.get(id);
-    if (operation == null) throw new RefusedException(RefusalCode.UNKNOWN_OPERATION, "no " + id);
+    if (operation == null) throw new BackstayException(ErrorCode.UNKNOWN_OPERATION, "no " + id);
     return operation;
   }
 
-  private MemoryOperation start(Command.Start start) throws RefusedException {
+  private MemoryOperation start(Command.StartOperation start) throws BackstayException {
     MemoryOperation known = ledger.get(start.operation());
     boolean isOfEarlierRun =
         known != null
             && (known.state == State.REFUSED || known.state == State.CANCELLED)
-            && !known.start.asker().equals(start.asker());
+            && !known.start.requester().equals(start.requester());
     if (known == null || isOfEarlierRun) return begin(start);
     if (!known.start.work().withoutGrant().equals(start.work().withoutGrant())) {
-      throw new RefusedException(RefusalCode.INPUT_MISMATCH, start.operation() + " differs");
+      throw new BackstayException(ErrorCode.INPUT_MISMATCH, start.operation() + " differs");
     }
     if (known.state == State.PARKED) known.state = State.RUNNING;
     return known;
   }
 
-  private MemoryOperation begin(Command.Start start) throws RefusedException {
+  private MemoryOperation begin(Command.StartOperation start) throws BackstayException {
     long seen = epochs.getOrDefault(start.volume(), 0L);
     if (start.epoch() > 0 && start.epoch() < seen) {
-      throw new RefusedException(
-          RefusalCode.FENCED, "epoch %d is below %d".formatted(start.epoch(), seen));
+      throw new BackstayException(
+          ErrorCode.FENCED, "epoch %d is below %d".formatted(start.epoch(), seen));
     }
     if (start.epoch() > seen) supersede(start.volume());
     admit(start);
     epochs.merge(start.volume(), start.epoch(), Math::max);
     MemoryOperation begun =
-        new MemoryOperation(start, partial.getOrDefault(start.volume(), 0L), time.now());
+        new MemoryOperation(start, partial.getOrDefault(start.volume(), 0L), env.now());
     ledger.put(start.operation(), begun);
     return begun;
   }
@@ -232,47 +235,47 @@ final class MemoryServer {
   private void supersede(String volume) {
     for (MemoryOperation older : ledger.values()) {
       if (!older.start.volume().equals(volume) || older.start.epoch() == 0) continue;
-      if (older.isOpen()) older.refuse(Refusal.of(RefusalCode.SUPERSEDED, "a higher epoch came"));
+      if (older.isOpen()) older.refuse(ErrorInfo.of(ErrorCode.SUPERSEDED, "a higher epoch came"));
     }
   }
 
-  private void admit(Command.Start start) throws RefusedException {
+  private void admit(Command.StartOperation start) throws BackstayException {
     boolean known = volumes.containsKey(start.volume());
     switch (start.work()) {
       case Work.AddVolume add -> {
         if (known && !volumes.get(start.volume()).equals(read(add.record())))
-          throw new RefusedException(RefusalCode.WRONG_STATE, "another " + start.volume());
+          throw new BackstayException(ErrorCode.WRONG_STATE, "another " + start.volume());
       }
       case Work.ClearVolume clear -> {
         if (record.role() != Role.PROXY) requireVolume(start.volume());
         if (!points.of(start.volume()).isEmpty()) requireGrant(clear.grant());
         for (Hold hold : holds.values())
-          throw new RefusedException(RefusalCode.HELD, "held by " + hold.operation());
+          throw new BackstayException(ErrorCode.HELD, "held by " + hold.operation());
       }
       case Work.Backup _, Work.Resize _, Work.SetVolume _, Work.Replicate _, Work.Retain _ ->
           requireVolume(start.volume());
       case Work.Restore restore -> {
         points.find(start.volume(), restore.gid());
         if (!written.add(restore.path())) {
-          if (restore.overwrite() == Work.Overwrite.ONLY_EMPTY) {
-            throw new RefusedException(RefusalCode.NOT_EMPTY, restore.path() + " is not empty");
+          if (restore.overwrite() == Work.OverwriteMode.ONLY_EMPTY) {
+            throw new BackstayException(ErrorCode.NOT_EMPTY, restore.path() + " is not empty");
           }
           requireGrant(restore.grant());
         }
       }
       case PoolWork.ChangeDisk change -> requireGrant(change.grant());
       case PoolWork.CheckObjects _ -> {}
-      case BucketWork _ -> throw new RefusedException(RefusalCode.NOT_FOUND, "no bucket here");
-      case RestoreInPlace restore -> requireGrant(restore.grant());
+      case BucketWork _ -> throw new BackstayException(ErrorCode.NOT_FOUND, "no bucket here");
+      case RestoreInPlaceRequest restore -> requireGrant(restore.grant());
       case Work.Verify verify -> points.find(start.volume(), verify.gid());
       case Work.SetRetention set -> requireGrant(set.grant());
       case Work.DeletePoint delete -> {
         points.find(start.volume(), delete.gid());
         if (points.of(start.volume()).getLast().gid() == delete.gid())
-          throw new RefusedException(RefusalCode.NEWEST_POINT, "the newest point");
+          throw new BackstayException(ErrorCode.NEWEST_POINT, "the newest point");
         requireGrant(delete.grant());
       }
-      case Work.Snapshot _, Work.Checking _ -> requireVolume(start.volume());
+      case Work.Snapshot _, Work.IntegrityWork _ -> requireVolume(start.volume());
       case Work.Apply apply -> {
         points.find(start.volume(), apply.gid());
         requireGrant(apply.grant());
@@ -284,28 +287,28 @@ final class MemoryServer {
     }
   }
 
-  private static void requireGrant(Optional<Signed> grant) throws RefusedException {
-    if (grant.isEmpty()) throw new RefusedException(RefusalCode.GRANT_REQUIRED, "needs a grant");
+  private static void requireGrant(Optional<SignedContent> grant) throws BackstayException {
+    if (grant.isEmpty()) throw new BackstayException(ErrorCode.GRANT_REQUIRED, "needs a grant");
   }
 
-  private void requireVolume(String volume) throws RefusedException {
+  private void requireVolume(String volume) throws BackstayException {
     if (!volumes.containsKey(volume))
-      throw new RefusedException(RefusalCode.UNKNOWN_VOLUME, "no %s here".formatted(volume));
+      throw new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no %s here".formatted(volume));
   }
 
-  private Reply tell(Command.ListPoints list) throws RefusedException {
+  private Reply tell(Command.ListPoints list) throws BackstayException {
     requireVolume(list.volume());
-    Reply.Points told = points.page(list);
+    Reply.Points notified = points.page(list);
     if (!stuck) points.arrive(list.volume());
-    return told;
+    return notified;
   }
 
   /** Advances an operation by one step, unless the test stops it, and returns its progress. */
-  private Reply look(MemoryOperation operation) {
+  private Reply poll(MemoryOperation operation) {
     long total = total(operation.start);
     if (operation.state == State.RUNNING && !waits(operation)) {
       operation.bytesDone = Math.min(total, operation.bytesDone + STEP_BYTES);
-      operation.lastProgress = time.now();
+      operation.lastProgress = env.now();
       if (operation.start.work() instanceof Work.Backup)
         partial.put(operation.start.volume(), operation.bytesDone);
       if (operation.bytesDone == total) conclude(operation);
@@ -317,12 +320,13 @@ final class MemoryServer {
     operation.waiting =
         operation.start.work() instanceof Work.Backup backup && group.isDown(backup.archive())
             ? Optional.of(
-                new Waiting(Optional.of(backup.archive()), operation.started, "connection refused"))
+                new WaitReason(
+                    Optional.of(backup.archive()), operation.started, "connection refused"))
             : Optional.empty();
     return stuck || operation.waiting.isPresent();
   }
 
-  private long total(Command.Start start) {
+  private long total(Command.StartOperation start) {
     boolean moves =
         start.work() instanceof Work.Backup
             || start.work() instanceof Work.Restore
@@ -375,18 +379,20 @@ final class MemoryServer {
       case Work.Restore restore ->
           operation.end(
               new WorkResult.Restored(restore.gid(), restore.path(), total, total, 0, 1.5));
-      case RestoreInPlace restore -> operation.end(MemoryPoints.inPlace(restore, total));
+      case RestoreInPlaceRequest restore -> operation.end(MemoryPoints.inPlace(restore, total));
       case Work.Verify verify -> operation.end(new WorkResult.Verified(verify.gid(), total, 1.5));
-      case Work.Checking checking -> operation.end(points.checked(checking, volume, total));
+      case Work.IntegrityWork integrityWork ->
+          operation.end(points.checked(integrityWork, volume, total));
       case PoolWork.ChangeDisk _ ->
           operation.end(new WorkResult.DiskChanged(true, "", 2, true, 0, 0));
-      case PoolWork.CheckObjects _ -> operation.end(WorkResult.ObjectsChecked.NOTHING);
+      case PoolWork.CheckObjects _ -> operation.end(WorkResult.ObjectsChecked.EMPTY);
       case BucketWork _ -> throw new IllegalStateException("was refused when it started");
       case Work.SetRetention _ -> operation.end(new WorkResult.RetentionSet());
       case Work.Retain _ -> operation.end(new WorkResult.Retained(1, 1, 1.5));
       case Work.Replicate replicate -> {
         group.server(replicate.archive()).points.copy(volume, points);
-        operation.end(new WorkResult.Replicated(WorkResult.Way.FULL, 3, 1, total, 1.5));
+        operation.end(
+            new WorkResult.Replicated(WorkResult.ReplicationMethod.FULL, 3, 1, total, 1.5));
       }
       case Work.DeletePoint delete -> {
         forget(volume, point -> point.gid() == delete.gid());
@@ -398,7 +404,7 @@ final class MemoryServer {
   private WorkResult backedUp(Work.Backup backup, MemoryOperation operation) {
     String volume = operation.start.volume();
     partial.remove(volume);
-    logs.computeIfPresent(volume, (_, value) -> value.givenUp().isPresent() ? null : value);
+    logs.computeIfPresent(volume, (_, value) -> value.discarded().isPresent() ? null : value);
     MemoryServer archive = group.server(backup.archive());
     boolean logged = volumes.get(volume).kind() == VolumeKind.LOGGED;
     Point point = logged ? archive.sendImage(volume) : archive.addPoint(volume);
@@ -423,12 +429,12 @@ final class MemoryServer {
     Point point =
         new Point(
             points.nextGid(volume),
-            time.now(),
+            env.now(),
             Optional.empty(),
             true,
             4 * STEP_BYTES,
             STEP_BYTES,
-            Point.Proof.UNCHANGED);
+            Point.ConsistencyProof.UNCHANGED);
     points.add(volume, point);
     return point;
   }
@@ -442,21 +448,21 @@ final class MemoryServer {
         true,
         4 * STEP_BYTES,
         STEP_BYTES,
-        Point.Proof.FROZEN,
+        Point.ConsistencyProof.FROZEN,
         explicit,
         Optional.of(at.plus(quiet)));
   }
 
   /** The image of a logged volume becomes a point only when its log has also arrived (rule X4). */
   private Point sendImage(String volume) {
-    Point point = cut(volume, time.now(), true, Optional.empty(), Duration.ZERO);
+    Point point = cut(volume, env.now(), true, Optional.empty(), Duration.ZERO);
     points.send(volume, point);
     return point;
   }
 
   private Cut sendSnapshot(Work.Snapshot snapshot, MemoryOperation operation) {
     String volume = operation.start.volume();
-    Point point = cut(volume, time.now(), true, snapshot.label(), Duration.ZERO);
+    Point point = cut(volume, env.now(), true, snapshot.label(), Duration.ZERO);
     points.send(volume, point);
     return new Cut(
         1,
@@ -472,17 +478,17 @@ final class MemoryServer {
         Optional.empty());
   }
 
-  private DeviceFacts examine(String path) {
+  private DeviceInfo examine(String path) {
     Long size = devices.get(path);
     return size == null
-        ? DeviceFacts.absent(path)
-        : new DeviceFacts(path, DeviceFacts.Kind.FILE, size, "1:2", false);
+        ? DeviceInfo.absent(path)
+        : new DeviceInfo(path, DeviceInfo.Kind.FILE, size, "1:2", false);
   }
 
-  private List<Reply.VolumeFacts> facts() {
+  private List<Reply.VolumeInfo> info() {
     return volumes.values().stream()
         .map(volume ->
-            new Reply.VolumeFacts(
+            new Reply.VolumeInfo(
                 volume.volume(),
                 volume.kind(),
                 volume.sizeBytes(),
@@ -497,33 +503,33 @@ final class MemoryServer {
                 Optional.ofNullable(logs.get(volume.volume())),
                 Optional.ofNullable(spools.get(volume.volume())),
                 Optional.of(
-                    new Reply.ArchiveFacts(
+                    new Reply.ArchiveVolumeInfo(
                         points.of(volume.volume()).stream().reduce((_, last) -> last),
                         Optional.ofNullable(chains.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume())),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),
-                        retentions.getOrDefault(volume.volume(), Reply.RetentionFacts.NONE),
+                        retentions.getOrDefault(volume.volume(), Reply.RetentionInfo.NONE),
                         Optional.ofNullable(scrubs.get(volume.volume()))))))
         .toList();
   }
 
-  private List<Reply.Deleted> deleted(String volume) {
+  private List<Reply.DeletedItem> deleted(String volume) {
     return volume.endsWith(DELETED)
         ? List.of(
-            new Reply.Deleted(
+            new Reply.DeletedItem(
                 Optional.empty(),
-                time.now(),
-                time.now().plus(Duration.ofDays(7)),
+                env.now(),
+                env.now().plus(Duration.ofDays(7)),
                 Optional.empty(),
                 Optional.empty()))
         : List.of();
   }
 
-  private static ProtectionRecord read(Signed signed) {
+  private static VolumeRecord read(SignedContent signed) {
     try {
-      return Cbor.volume(signed);
+      return Cbor.decodeVolumeRecord(signed);
     } catch (MalformedFrameException e) {
       throw new IllegalStateException(e);
     }

@@ -1,13 +1,13 @@
 package io.backstay.activity;
 
 import io.backstay.model.*;
-import io.backstay.model.LogPlan;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
-import io.backstay.seam.Time;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.seam.Env;
 import io.backstay.wire.*;
-import io.backstay.wire.ReplyLogFactsBuilder;
-import io.backstay.wire.ScrubFacts;
+import io.backstay.wire.ReplyLogInfoBuilder;
+import io.backstay.wire.ScrubInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ import java.util.function.BiPredicate;
  * A test can stop servers, lose replies, refuse commands and stop operations. It can also inspect
  * the received commands and the remaining state.
  */
-public final class MemoryServers implements Servers {
+public final class MemoryServers implements ServerRpc {
   /**
    * A hook that a test runs on a call, either before the call reaches the server or after the
    * server has acted on it.
@@ -54,15 +54,15 @@ public final class MemoryServers implements Servers {
   private final Map<String, MemoryServer> servers = new LinkedHashMap<>();
   private final Set<String> down = new TreeSet<>();
   private final List<String> journal = new ArrayList<>();
-  private final Time time;
+  private final Env env;
   private Interruption before = (_, _, _) -> {};
   private Interruption after = (_, _, _) -> {};
   private BiPredicate<String, Command> refused = (_, _) -> false;
-  private Refusal refusal;
+  private ErrorInfo error;
   private int calls;
 
-  public MemoryServers(Time time) {
-    this.time = time;
+  public MemoryServers(Env env) {
+    this.env = env;
     List<ServerRecord> records =
         List.of(
             new ServerRecord("c0", Role.CATALOG, "n0", "h:1", ""),
@@ -70,10 +70,10 @@ public final class MemoryServers implements Servers {
             new ServerRecord("a0", Role.ARCHIVE, "n0", "h:3", ""),
             new ServerRecord("s1", Role.STORAGE, "n1", "h:4", ""),
             new ServerRecord("p0", Role.PROXY, "n0", "h:5", ""));
-    catalog = new MemoryCatalog(time, new ArrayList<>(records));
+    catalog = new MemoryCatalog(env, new ArrayList<>(records));
     for (ServerRecord record : records) {
       if (record.role() != Role.CATALOG)
-        servers.put(record.name(), new MemoryServer(record, time, this));
+        servers.put(record.name(), new MemoryServer(record, env, this));
     }
     servers.get("s0").devices.put(DEVICE, DEVICE_BYTES);
   }
@@ -96,7 +96,7 @@ public final class MemoryServers implements Servers {
   /** Adds a volume with this number of points. */
   public synchronized void protect(String volume, int points) {
     protect(
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume(volume)
             .kind(VolumeKind.PLAIN)
@@ -112,10 +112,10 @@ public final class MemoryServers implements Servers {
   /** Adds a volume that was cleared and can be recovered (rule U13). */
   public synchronized void protectDeleted(String volume) {
     protect(volume, 1);
-    ProtectionRecord record = catalog.record(volume);
+    VolumeRecord record = catalog.record(volume);
     forget(volume);
     String copy = volume + MemoryServer.DELETED;
-    server("a0").volumes.put(copy, record.named(copy));
+    server("a0").volumes.put(copy, record.withName(copy));
   }
 
   /**
@@ -123,9 +123,11 @@ public final class MemoryServers implements Servers {
    * nothing was written for {@link #QUIET}. The point with gid 1 is a snapshot.
    */
   public synchronized void protectLogged(String volume, int points) {
-    LogPlan log = new LogPlan("/own/log", 1 << 30, 1 << 26, OnLogFull.BLOCK, LogPlan.CUT_SECONDS);
+    WriteLogConfig log =
+        new WriteLogConfig(
+            "/own/log", 1 << 30, 1 << 26, LogFullPolicy.BLOCK, WriteLogConfig.CUT_SECONDS);
     protect(
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume(volume)
             .kind(VolumeKind.LOGGED)
@@ -135,23 +137,23 @@ public final class MemoryServers implements Servers {
             .archives(List.of("a0"))
             .primary("a0")
             .log(Optional.of(log))
-            .shipping(Optional.of(Shipping.by(List.of("p0"))))
+            .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
             .build());
     MemoryServer archive = server("a0");
     for (int i = 0; i < points; i++) {
-      Instant at = time.now().minus(BETWEEN_CUTS.multipliedBy(points - i));
+      Instant at = env.now().minus(BETWEEN_CUTS.multipliedBy(points - i));
       archive.points.add(volume, archive.cut(volume, at, i == 1, Optional.empty(), QUIET));
     }
   }
 
   /** The storage's facts about the log of a volume. */
-  public synchronized void log(String volume, Reply.LogFacts facts) {
-    server("s0").logs.put(volume, facts);
+  public synchronized void log(String volume, Reply.LogInfo info) {
+    server("s0").logs.put(volume, info);
   }
 
   /** The log overflowed and was discarded from this lsid on. A new backup starts a new session. */
   public synchronized void giveUpLog(String volume, long lsid, Instant at) {
-    log(volume, logFacts(1, Optional.of(at), Optional.of(0L), Optional.of(lsid), null));
+    log(volume, logInfo(1, Optional.of(at), Optional.of(0L), Optional.of(lsid), null));
   }
 
   /** The log was discarded before the archive had it, so the missing data never arrives. */
@@ -169,19 +171,19 @@ public final class MemoryServers implements Servers {
 
   /** Other programs could write to the volume's disk until this time. */
   public synchronized void exposeDisk(String volume, Instant until) {
-    var log = logFacts(1, Optional.empty(), Optional.of(0L), Optional.empty(), null);
-    log(volume, ReplyLogFactsBuilder.builder(log).exposedUntil(Optional.of(until)).build());
+    var log = logInfo(1, Optional.empty(), Optional.of(0L), Optional.empty(), null);
+    log(volume, ReplyLogInfoBuilder.builder(log).exposedUntil(Optional.of(until)).build());
   }
 
   /** Starts a later session of the log at this gid. */
   public synchronized void beginSession(String volume, int session, long firstGid) {
-    log(volume, logFacts(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));
+    log(volume, logInfo(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));
   }
 
   /** The log up to that gid was sent and released. The archive has a chain, but no image. */
   public synchronized void releaseLog(String volume, long gid) {
-    Reply.ShippingFacts shipping =
-        new Reply.ShippingFacts(
+    Reply.ShippingInfo shipping =
+        new Reply.ShippingInfo(
             Optional.of("p0"),
             0,
             0,
@@ -190,7 +192,7 @@ public final class MemoryServers implements Servers {
             Optional.empty(),
             Optional.empty(),
             Optional.of(gid));
-    log(volume, logFacts(1, Optional.empty(), Optional.of(0L), Optional.empty(), shipping));
+    log(volume, logInfo(1, Optional.empty(), Optional.of(0L), Optional.empty(), shipping));
     chain(volume, false);
   }
 
@@ -202,8 +204,8 @@ public final class MemoryServers implements Servers {
   /** A scrub of a0 has found damage that new points would need. */
   public synchronized void scrubFindsDamage(String volume, Instant found) {
     damage(volume, "an image");
-    var damage = new ScrubFacts.Damage(found, List.of("an image"), true);
-    server("a0").scrubs.put(volume, new ScrubFacts(found, Optional.of(damage)));
+    var damage = new ScrubInfo.Damage(found, List.of("an image"), true);
+    server("a0").scrubs.put(volume, new ScrubInfo(found, Optional.of(damage)));
   }
 
   public synchronized void repairDamage(String volume) {
@@ -218,14 +220,14 @@ public final class MemoryServers implements Servers {
 
   /** The automatic schedule of a0 applies the volume's policy from this time on. */
   public synchronized void retainFrom(String volume, Instant from) {
-    var facts = new Reply.RetentionFacts(Optional.empty(), Optional.of(from), Optional.empty());
-    server("a0").retentions.put(volume, facts);
+    var info = new Reply.RetentionInfo(Optional.empty(), Optional.of(from), Optional.empty());
+    server("a0").retentions.put(volume, info);
   }
 
   /** The archive's facts about the diffs of a volume. */
   public synchronized void chain(String volume, boolean imageComing) {
-    Reply.ChainFacts facts =
-        new Reply.ChainFacts(
+    Reply.ChainInfo info =
+        new Reply.ChainInfo(
             Optional.of(1),
             List.of(),
             0,
@@ -234,16 +236,16 @@ public final class MemoryServers implements Servers {
             Optional.empty(),
             Optional.empty(),
             imageComing);
-    server("a0").chains.put(volume, facts);
+    server("a0").chains.put(volume, info);
   }
 
-  private static Reply.LogFacts logFacts(
+  private static Reply.LogInfo logInfo(
       int session,
       Optional<Instant> givenUp,
       Optional<Long> firstGid,
       Optional<Long> lsid,
-      Reply.ShippingFacts shipping) {
-    return new Reply.LogFacts(
+      Reply.ShippingInfo shipping) {
+    return new Reply.LogInfo(
         "nbd+unix:///log0",
         0,
         1 << 30,
@@ -266,16 +268,16 @@ public final class MemoryServers implements Servers {
   }
 
   /** The proxy's facts about a volume. */
-  public synchronized void spool(String volume, Reply.SpoolFacts facts) {
+  public synchronized void spool(String volume, Reply.SpoolInfo info) {
     server("p0").volumes.put(volume, catalog.record(volume));
-    server("p0").spools.put(volume, facts);
+    server("p0").spools.put(volume, info);
   }
 
   /** Each archive of the record has the same points as a0. */
-  public synchronized void protect(ProtectionRecord record) {
+  public synchronized void protect(VolumeRecord record) {
     catalog.put(record);
     for (String storage : record.storages()) server(storage).volumes.put(record.volume(), record);
-    for (String copy : record.copies()) {
+    for (String copy : record.allArchives()) {
       server(copy).volumes.put(record.volume(), record);
       server(copy).points.copy(record.volume(), server("a0").points);
     }
@@ -311,7 +313,7 @@ public final class MemoryServers implements Servers {
 
   public synchronized void add(String name, Role role) {
     ServerRecord record = new ServerRecord(name, role, "n1", "h:9", "");
-    servers.computeIfAbsent(name, _ -> new MemoryServer(catalog.add(record), time, this));
+    servers.computeIfAbsent(name, _ -> new MemoryServer(catalog.add(record), env, this));
   }
 
   /** The storage has lost all data of the volume. */
@@ -327,7 +329,7 @@ public final class MemoryServers implements Servers {
   }
 
   /** The archive that gets a volume's next point: the primary, unless only another one is up. */
-  synchronized MemoryServer receiver(ProtectionRecord record) {
+  synchronized MemoryServer receiver(VolumeRecord record) {
     if (!down.contains(record.primary())) return server(record.primary());
     return server(
         record.archives().stream()
@@ -354,7 +356,7 @@ public final class MemoryServers implements Servers {
   }
 
   /** Fails all running operations with this refusal, which their servers record. */
-  public synchronized void refuseOperations(Refusal why) {
+  public synchronized void refuseOperations(ErrorInfo why) {
     for (MemoryServer server : servers.values())
       for (MemoryOperation operation : server.ledger.values())
         if (operation.state == State.RUNNING) operation.refuse(why);
@@ -380,9 +382,9 @@ public final class MemoryServers implements Servers {
   }
 
   /** Answers matching commands with this refusal. */
-  public synchronized void refuse(BiPredicate<String, Command> which, Refusal with) {
+  public synchronized void refuse(BiPredicate<String, Command> which, ErrorInfo with) {
     this.refused = which;
-    this.refusal = with;
+    this.error = with;
   }
 
   /** Removes all call hooks. */
@@ -397,7 +399,7 @@ public final class MemoryServers implements Servers {
     catalog.hold(reservation);
   }
 
-  /** One entry for each call that reached its server, such as "s0 Start". */
+  /** One entry for each call that reached its server, such as "s0 StartOperation". */
   public synchronized List<String> journal() {
     return List.copyOf(journal);
   }
@@ -425,15 +427,15 @@ public final class MemoryServers implements Servers {
 
   /** The size in the record that the server uses; 0 if there is none. */
   public synchronized long sizeAt(String server, String volume) {
-    return recordAt(server, volume).map(ProtectionRecord::sizeBytes).orElse(0L);
+    return recordAt(server, volume).map(VolumeRecord::sizeBytes).orElse(0L);
   }
 
   /** The size in the record that the server uses; 0 if there is none. */
   public synchronized long versionAt(String server, String volume) {
-    return recordAt(server, volume).map(ProtectionRecord::version).orElse(0L);
+    return recordAt(server, volume).map(VolumeRecord::version).orElse(0L);
   }
 
-  public synchronized Optional<ProtectionRecord> recordAt(String server, String volume) {
+  public synchronized Optional<VolumeRecord> recordAt(String server, String volume) {
     return Optional.ofNullable(
         server.equals("c0") ? catalog.record(volume) : server(server).volumes.get(volume));
   }
@@ -442,9 +444,9 @@ public final class MemoryServers implements Servers {
    * Gives the catalog's record to the servers that it names, as happens some time after a change.
    */
   public synchronized void spreadRecord(String volume) {
-    ProtectionRecord record = catalog.record(volume);
+    VolumeRecord record = catalog.record(volume);
     server(record.storage()).volumes.put(volume, record);
-    for (String archive : record.copies()) server(archive).volumes.replace(volume, record);
+    for (String archive : record.allArchives()) server(archive).volumes.replace(volume, record);
   }
 
   /** Lets the archive a0 receive the volume's next restore point, if one is on its way. */
@@ -494,8 +496,8 @@ public final class MemoryServers implements Servers {
   }
 
   /** This group without the hooks and the numbering, for calls that are not part of a run. */
-  public Servers unobserved() {
-    return new Servers() {
+  public ServerRpc unobserved() {
+    return new ServerRpc() {
       @Override
       public Reply call(String name, Command command) throws UnreachableException {
         return answered(resolved(name), command);
@@ -530,17 +532,17 @@ public final class MemoryServers implements Servers {
       throw new UnreachableException(server + " at h:9: connection refused", null);
     }
     journal.add(server + " " + command.getClass().getSimpleName());
-    if (refused.test(server, command)) return new Reply.Refused(refusal);
+    if (refused.test(server, command)) return new Reply.Refused(error);
     try {
       return server.equals("c0") ? catalog.answer(command) : servers.get(server).answer(command);
-    } catch (RefusedException e) {
-      return new Reply.Refused(e.refusal());
+    } catch (BackstayException e) {
+      return new Reply.Refused(e.error());
     }
   }
 
   @Override
   public synchronized CatalogView catalog() {
-    return catalog.view(time.now());
+    return catalog.view(env.now());
   }
 
   /** Puts a snapshot on its way to a0. */

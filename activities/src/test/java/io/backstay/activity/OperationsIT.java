@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.backstay.activity.OperationActivities.Order;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.activity.OperationActivities.OperationRequest;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
@@ -31,16 +31,16 @@ import org.junit.jupiter.api.Test;
 
 /** Tests one attempt to watch an operation (rules K3, K4). */
 class OperationsIT {
-  private static final Order BACKUP =
-      new Order(
+  private static final OperationRequest BACKUP =
+      new OperationRequest(
           "s0",
           "run1/full-backup",
           "vol0",
           1,
           new Work.FullBackup("a0", "h:3", 0),
           Optional.empty());
-  private static final Order VERIFY =
-      new Order("a0", "run1/verify", "vol0", 0, new Work.Verify(1, 0), Optional.of(1L));
+  private static final OperationRequest VERIFY =
+      new OperationRequest("a0", "run1/verify", "vol0", 0, new Work.Verify(1, 0), Optional.of(1L));
 
   private final QuickTime time = new QuickTime();
   private final MemoryServers servers = new MemoryServers(time);
@@ -54,7 +54,7 @@ class OperationsIT {
                       .setDataConverter(
                           DefaultDataConverter.newDefaultInstance()
                               .withPayloadConverterOverrides(
-                                  new JacksonJsonPayloadConverter(Cbor.json())))
+                                  new JacksonJsonPayloadConverter(Cbor.jsonMapper())))
                       .build())
               .build());
   private OperationActivities operations;
@@ -64,7 +64,10 @@ class OperationsIT {
     servers.protect("vol0", 2);
     temporal.registerActivitiesImplementations(
         new OperationActivitiesImpl(
-            new ServerCalls(servers, time), time, new StallAlarms(metrics, time), (_, _) -> true));
+            new ActivityRpcClient(servers, time),
+            time,
+            new StallReporter(metrics, time),
+            (_, _) -> true));
     temporal.setActivityHeartbeatListener(OperationProgress.class, beats::add);
     operations =
         temporal.newActivityStub(
@@ -86,9 +89,9 @@ class OperationsIT {
     return (ApplicationFailure) thrown.getCause();
   }
 
-  private ApplicationFailure failure(Order order) {
+  private ApplicationFailure failure(OperationRequest request) {
     try {
-      operations.carryOut(order);
+      operations.execute(request);
       throw new AssertionError("it did not fail");
     } catch (ActivityFailure e) {
       return failureOf(e);
@@ -99,16 +102,16 @@ class OperationsIT {
   @Test
   void aBackupWithADamagedBaseFails() {
     servers.damage("vol0", "a0: point 1 is damaged");
-    assertThatThrownBy(() -> operations.carryOut(BACKUP))
+    assertThatThrownBy(() -> operations.execute(BACKUP))
         .satisfies(thrown -> assertThat(failureOf(thrown).getType()).isEqualTo("corrupt"));
   }
 
   @Test
   void shortWorkIsPolledOftenAndLongWorkEverySecond() {
-    assertThat(OperationActivitiesImpl.pollAfter(Duration.ZERO)).isEqualTo(Duration.ofMillis(50));
-    assertThat(OperationActivitiesImpl.pollAfter(Duration.ofSeconds(20)))
+    assertThat(OperationActivitiesImpl.pollDelay(Duration.ZERO)).isEqualTo(Duration.ofMillis(50));
+    assertThat(OperationActivitiesImpl.pollDelay(Duration.ofSeconds(20)))
         .isEqualTo(Duration.ofMillis(200));
-    assertThat(OperationActivitiesImpl.pollAfter(Duration.ofHours(3)))
+    assertThat(OperationActivitiesImpl.pollDelay(Duration.ofHours(3)))
         .isEqualTo(Duration.ofSeconds(1));
   }
 
@@ -120,19 +123,19 @@ class OperationsIT {
           if (call == 3) servers.forgetOperations("s0");
         },
         (_, _, _) -> {});
-    assertThat(operations.carryOut(BACKUP)).isInstanceOf(WorkResult.BackedUp.class);
-    assertThat(servers.journal()).filteredOn("s0 Start"::equals).hasSize(2);
+    assertThat(operations.execute(BACKUP)).isInstanceOf(WorkResult.BackedUp.class);
+    assertThat(servers.journal()).filteredOn("s0 StartOperation"::equals).hasSize(2);
   }
 
   /** Rule K2. */
   @Test
   void everyFencedRefusalIsReportedAsSuperseded() {
     servers.refuse(
-        (_, command) -> command instanceof Command.Start,
-        Refusal.of(RefusalCode.FENCED, "epoch 1 is below 2"));
+        (_, command) -> command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.FENCED, "epoch 1 is below 2"));
     ApplicationFailure failure = failure(BACKUP);
     assertThat(failure.getType()).isEqualTo("superseded");
-    assertThat(RefusalFailure.refusal(failure).orElseThrow().found())
+    assertThat(ApplicationFailures.error(failure).orElseThrow().found())
         .startsWith("fenced: epoch 1 is below 2");
   }
 
@@ -141,7 +144,7 @@ class OperationsIT {
     servers.interrupt(
         (call, server, _) -> {
           if (call == 2) {
-            servers.call(server, new Command.Cancel(BACKUP.operation(), "vol0"));
+            servers.call(server, new Command.CancelOperation(BACKUP.operation(), "vol0"));
           }
         },
         (_, _, _) -> {});
@@ -152,16 +155,16 @@ class OperationsIT {
   void aHoldIsRenewedWhileItsOperationRuns() {
     servers.interrupt(
         (_, _, command) -> {
-          if (command instanceof Command.Watch) time.jump(Duration.ofMinutes(11));
+          if (command instanceof Command.WatchOperation) time.jump(Duration.ofMinutes(11));
         },
         (_, _, _) -> {});
-    assertThat(operations.carryOut(VERIFY)).isInstanceOf(WorkResult.Verified.class);
+    assertThat(operations.execute(VERIFY)).isInstanceOf(WorkResult.Verified.class);
     assertThat(servers.journal()).filteredOn("a0 TakeHold"::equals).hasSizeGreaterThan(2);
   }
 
   @Test
   void aRefusedCancelIsAFailure() {
-    servers.refuse((_, _) -> true, Refusal.of(RefusalCode.NOT_AUTHORISED, "not you"));
+    servers.refuse((_, _) -> true, ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "not you"));
     assertThatThrownBy(() -> operations.cancel(BACKUP))
         .asInstanceOf(type(ActivityFailure.class))
         .satisfies(e -> assertThat(failureOf(e).getType()).isEqualTo("not-authorised"));
@@ -174,7 +177,8 @@ class OperationsIT {
   @Test
   void anAlarmIsRaisedOnceAcrossAllAttempts() {
     OperationProgress stalled =
-        OperationProgress.none(BACKUP, time.now().minus(Duration.ofMinutes(16))).withAlarm(false);
+        OperationProgress.initial(BACKUP, time.now().minus(Duration.ofMinutes(16)))
+            .withAlarm(false);
     temporal.setHeartbeatDetails(stalled);
     servers.stop("s0");
     failure(BACKUP);

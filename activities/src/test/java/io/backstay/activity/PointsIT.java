@@ -3,10 +3,10 @@ package io.backstay.activity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.backstay.activity.PointActivities.Awaited;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.seam.Time;
+import io.backstay.activity.PointActivities.AwaitedPoint;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -37,8 +37,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 class PointsIT {
   private static final Optional<String> STORAGE = Optional.of("s0");
   private static final Instant FULL = Instant.parse("2026-11-21T07:59:00Z");
-  private static final Awaited NEWEST = new Awaited("log0", 3, List.of("a1", "a0"), STORAGE);
-  private static final Awaited COMING = new Awaited("log0", 4, List.of("a0"), STORAGE);
+  private static final AwaitedPoint NEWEST =
+      new AwaitedPoint("log0", 3, List.of("a1", "a0"), STORAGE);
+  private static final AwaitedPoint COMING = new AwaitedPoint("log0", 4, List.of("a0"), STORAGE);
 
   private final QuickTime time = new QuickTime();
   private final MemoryServers servers = new MemoryServers(time);
@@ -51,7 +52,7 @@ class PointsIT {
                       .setDataConverter(
                           DefaultDataConverter.newDefaultInstance()
                               .withPayloadConverterOverrides(
-                                  new JacksonJsonPayloadConverter(Cbor.json())))
+                                  new JacksonJsonPayloadConverter(Cbor.jsonMapper())))
                       .build())
               .build());
   private PointActivities points;
@@ -60,7 +61,7 @@ class PointsIT {
   void register() {
     servers.protectLogged("log0", 4);
     temporal.registerActivitiesImplementations(
-        new PointActivitiesImpl(new ServerCalls(servers, Time.system()), time));
+        new PointActivitiesImpl(new ActivityRpcClient(servers, Env.system()), time));
     temporal.setActivityHeartbeatListener(OperationProgress.class, beats::add);
     points =
         temporal.newActivityStub(
@@ -77,7 +78,7 @@ class PointsIT {
     temporal.close();
   }
 
-  private ApplicationFailure failure(Awaited point) {
+  private ApplicationFailure failure(AwaitedPoint point) {
     try {
       throw new AssertionError("it did not fail: " + points.awaitPoint(point));
     } catch (ActivityFailure e) {
@@ -96,7 +97,7 @@ class PointsIT {
   @Test
   void aPointThatNeedsDamagedDataIsAFailure() {
     servers.damage("log0", "a0: point 0 is damaged");
-    assertThat(failure(new Awaited("log0", 3, List.of("a0"), STORAGE)).getType())
+    assertThat(failure(new AwaitedPoint("log0", 3, List.of("a0"), STORAGE)).getType())
         .isEqualTo("corrupt");
   }
 
@@ -117,7 +118,7 @@ class PointsIT {
           if (call == 6) servers.protectLogged("log0", 1); // gid 4
         },
         (_, _, _) -> {});
-    assertThat(points.awaitPoint(new Awaited("log0", 4, List.of("a1", "a0"), STORAGE)))
+    assertThat(points.awaitPoint(new AwaitedPoint("log0", 4, List.of("a1", "a0"), STORAGE)))
         .isEqualTo("a0");
     assertThat(beats)
         .isNotEmpty()
@@ -136,9 +137,9 @@ class PointsIT {
 
   @Test
   void aRefusalByTheOnlyArchiveIsFinalUnlessItIsTransient() {
-    servers.refuse((_, _) -> true, Refusal.of(RefusalCode.UNKNOWN_VOLUME, "no log0 here"));
+    servers.refuse((_, _) -> true, ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "no log0 here"));
     assertThat(failure(COMING).isNonRetryable()).isTrue();
-    servers.refuse((_, _) -> true, Refusal.of(RefusalCode.STARTING, "not yet"));
+    servers.refuse((_, _) -> true, ErrorInfo.of(ErrorCode.STARTING, "not yet"));
     assertThat(failure(COMING))
         .asInstanceOf(type(ApplicationFailure.class))
         .satisfies(failure -> assertThat(failure.isNonRetryable()).isFalse());
@@ -150,15 +151,16 @@ class PointsIT {
     servers.stop("a0");
     servers.refuse(
         (server, command) -> server.equals("a1") && command instanceof Command.ListPoints,
-        Refusal.of(RefusalCode.UNKNOWN_VOLUME, "no log0 here"));
-    assertThat(failure(new Awaited("log0", 4, List.of("a1", "a0"), STORAGE)).getType())
+        ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "no log0 here"));
+    assertThat(failure(new AwaitedPoint("log0", 4, List.of("a1", "a0"), STORAGE)).getType())
         .isEqualTo("unreachable");
   }
 
-  private static Reply.SpoolFacts spool(int diffs, Optional<Integer> taking) {
+  private static Reply.SpoolInfo spool(int diffs, Optional<Integer> taking) {
     var delivery =
-        new Reply.Delivery("a0", diffs, 10, Optional.of(FULL), Optional.empty(), Optional.empty());
-    return new Reply.SpoolFacts(
+        new Reply.DeliveryInfo(
+            "a0", diffs, 10, Optional.of(FULL), Optional.empty(), Optional.empty());
+    return new Reply.SpoolInfo(
         diffs, 10, Optional.of(3L), 0, List.of(delivery), taking, Optional.empty());
   }
 
@@ -169,9 +171,9 @@ class PointsIT {
     ApplicationFailure failure = failure(COMING);
     assertThat(failure.isNonRetryable()).isTrue();
     assertThat(failure.getType()).isEqualTo("never-restorable");
-    assertThat(RefusalFailure.refusal(failure))
+    assertThat(ApplicationFailures.error(failure))
         .contains(
-            Refusal.of(RefusalCode.NEVER_RESTORABLE, "gid 4 of log0 can never become restorable")
+            ErrorInfo.of(ErrorCode.NEVER_RESTORABLE, "gid 4 of log0 can never become restorable")
                 .attempted("wait until a0 can restore the point")
                 .found(
                     "the log from lsid 700 on filled up and was discarded at 2026-11-21T07:59:00Z, and no proxy has a copy")

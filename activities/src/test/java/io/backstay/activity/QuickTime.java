@@ -1,14 +1,14 @@
 package io.backstay.activity;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import io.backstay.twin.ManualTime;
 import java.time.Duration;
 import java.time.Instant;
 
 /** A clock on which a one-second sleep takes a few milliseconds, and which a test can advance. */
-public final class QuickTime extends OtherTime {
+public final class QuickTime extends ForwardingEnv {
   private static final Duration REAL_SLEEP = Duration.ofMillis(5);
 
   private final ManualTime manual;
@@ -28,12 +28,12 @@ public final class QuickTime extends OtherTime {
 
   @Override
   public void sleep(Duration duration) throws InterruptedException {
-    Time.system().sleep(REAL_SLEEP);
+    Env.system().sleep(REAL_SLEEP);
     manual.advance(duration);
   }
 
   @Override
-  public Gate gate() {
-    return Time.system().gate();
+  public WakeSignal newSignal() {
+    return Env.system().newSignal();
   }
 }

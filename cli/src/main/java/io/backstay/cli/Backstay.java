@@ -2,8 +2,8 @@ package io.backstay.cli;
 
 import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
+import io.backstay.cli.command.CommandInvocation;
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.TypedCommand;
 import io.backstay.cli.console.ConsoleCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
@@ -18,7 +18,7 @@ import io.backstay.cli.group.UpCommand;
 import io.backstay.cli.host.HostCommands;
 import io.backstay.cli.host.JoinCommand;
 import io.backstay.cli.kit.KitCommands;
-import io.backstay.cli.manual.Defaults;
+import io.backstay.cli.manual.DefaultOptionsFile;
 import io.backstay.cli.manual.ManualCommand;
 import io.backstay.cli.notify.NotifyCommands;
 import io.backstay.cli.point.ApplyCommand;
@@ -46,16 +46,16 @@ import io.backstay.cli.temporal.TemporalCommand;
 import io.backstay.cli.terminal.HelpPage;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.tool.ToolCommands;
-import io.backstay.cli.training.Training;
+import io.backstay.cli.training.AotTraining;
 import io.backstay.cli.vm.VmCommands;
 import io.backstay.cli.volume.KickCommand;
 import io.backstay.cli.volume.VolumeCommands;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.host.group.Version;
-import io.backstay.host.join.InvitationLine;
+import io.backstay.host.join.InvitationCode;
 import io.backstay.net.NettyNetwork;
-import io.backstay.seam.Time;
-import io.backstay.worker.Runs;
+import io.backstay.seam.Env;
+import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -87,7 +87,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     description = "Continuous backup and disaster recovery for block volumes.",
     mixinStandardHelpOptions = true,
     scope = ScopeType.INHERIT,
-    versionProvider = Backstay.Release.class,
+    versionProvider = Backstay.VersionProvider.class,
     synopsisSubcommandLabel = "COMMAND",
     footer = {
       "  backstay demo                         see it work, in about a minute",
@@ -114,10 +114,11 @@ public final class Backstay implements Callable<Integer> {
           + " replicate synchronize replica retention merge*+ kick* notify kit bucket schedule"
           + " policy run+ temporal tool dqlite server* manual drill demo";
 
-  private static final List<String> WORDS = List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
+  private static final List<String> COMMAND_NAMES =
+      List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
 
   /** Maps words that users may try to the commands that they probably mean. */
-  static final Map<String, String> OTHER_WORDS =
+  static final Map<String, String> SUGGESTIONS =
       Map.ofEntries(
           Map.entry("backstay start", "backstay up"),
           Map.entry("backstay stop", "backstay down"),
@@ -162,34 +163,36 @@ public final class Backstay implements Callable<Integer> {
   public static void main(String[] args) throws Exception {
     String training = System.getProperty("backstay.training");
     if (training != null) {
-      new Training(Training.Kind.valueOf(training.toUpperCase(Locale.ROOT)), Backstay::execute)
+      new AotTraining(
+              AotTraining.Kind.valueOf(training.toUpperCase(Locale.ROOT)), Backstay::execute)
           .run();
     }
-    Shell shell = new Shell(System.in, System.out, System.err, System.getenv(), Time.system());
-    if (args.length == 1 && has(args, "-V", "--version")) {
-      System.out.println(Version.software());
-      System.exit(written(shell, 0, args));
+    Shell shell = new Shell(System.in, System.out, System.err, System.getenv(), Env.system());
+    if (args.length == 1 && hasAnyOption(args, "-V", "--version")) {
+      System.out.println(Version.fullVersion());
+      System.exit(checkOutputWritten(shell, 0, args));
     }
     String word = firstWord(args);
     // This command is started by the group or by systemd, not by a person.
-    boolean isServer = word.equals("server") && has(args, "run", "supervise", "admit", "upkeep");
-    if (!isServer && System.getenv("BACKSTAY_DEBUG") == null) LogSetup.off();
+    boolean isServer =
+        word.equals("server") && hasAnyOption(args, "run", "supervise", "admit", "upkeep");
+    if (!isServer && System.getenv("BACKSTAY_DEBUG") == null) LogSetup.disable();
     // Preload classes in parallel, because loading them takes half of a short command's time.
-    boolean asks = !isServer && !has(args, "-h", "--help", "-V", "--version");
-    if (asks && does(word, '*')) Time.system().fork("preload", NettyNetwork::preload);
-    if (asks && does(word, '+')) Time.system().fork("preload", Runs::preload);
-    Path defaults = Defaults.file(System.getenv());
+    boolean asks = !isServer && !hasAnyOption(args, "-h", "--help", "-V", "--version");
+    if (asks && hasMark(word, '*')) Env.system().fork("preload", NettyNetwork::preload);
+    if (asks && hasMark(word, '+')) Env.system().fork("preload", TemporalRunClient::preload);
+    Path defaults = DefaultOptionsFile.path(System.getenv());
     boolean hasDefaults = !isServer && Files.exists(defaults);
     int exit =
         isServer
             ? execute(shell, args)
-            : new TypedCommand(shell, attempted(args), List.of(args))
+            : new CommandInvocation(shell, attempted(args), List.of(args))
                 .run(() -> hasDefaults ? execute(shell, defaults, args) : execute(shell, args));
-    System.exit(isServer ? exit : written(shell, exit, args));
+    System.exit(isServer ? exit : checkOutputWritten(shell, exit, args));
   }
 
-  private static boolean does(String word, char mark) {
-    int at = WORDS.indexOf(word);
+  private static boolean hasMark(String word, char mark) {
+    int at = COMMAND_NAMES.indexOf(word);
     return at >= 0 && COMMANDS.split(" ")[at].indexOf(mark) >= 0;
   }
 
@@ -197,29 +200,29 @@ public final class Backstay implements Callable<Integer> {
    * Returns the command's exit code, or an error code if writing the output failed, so that a
    * script does not mistake a partial list for a complete one.
    */
-  private static int written(Shell shell, int exit, String... args) {
+  private static int checkOutputWritten(Shell shell, int exit, String... args) {
     if (!shell.out().checkError()) return exit;
-    if (shell.isPiped()) return exit == 0 ? Failure.EXIT_CLOSED_PIPE : exit;
+    if (shell.isPiped()) return exit == 0 ? CommandError.EXIT_CLOSED_PIPE : exit;
     shell
         .output()
-        .error(
-            new Failure(
+        .printError(
+            new CommandError(
                 "failed",
-                Failure.EXIT_FAILED,
+                CommandError.EXIT_FAILED,
                 "the output could not be written",
                 attempted(args),
                 "the command itself exited with code " + exit,
                 "check whether the output disk is full"));
-    return exit == 0 ? Failure.EXIT_FAILED : exit;
+    return exit == 0 ? CommandError.EXIT_FAILED : exit;
   }
 
   static int execute(Shell shell, Path defaults, String... args) {
     try {
       CommandLine line = commands(shell, args);
-      line.setDefaultValueProvider(Defaults.read(defaults, commands(shell)));
+      line.setDefaultValueProvider(DefaultOptionsFile.read(defaults, commands(shell)));
       return execute(shell, line, args);
     } catch (IOException | IllegalArgumentException e) {
-      return failed(shell, e, "", args);
+      return reportFailure(shell, e, "", args);
     }
   }
 
@@ -241,9 +244,9 @@ public final class Backstay implements Callable<Integer> {
     line.setErr(new PrintWriter(shell.err(), true));
     line.setCaseInsensitiveEnumValuesAllowed(true);
     line.setHelpFactory(HelpPage::new);
-    line.setParameterExceptionHandler((wrong, given) -> usage(shell, wrong, given));
+    line.setParameterExceptionHandler((wrong, given) -> reportUsageError(shell, wrong, given));
     line.setExecutionExceptionHandler((thrown, command, parsed) ->
-        failed(shell, thrown, command.getCommandSpec().qualifiedName() + " --help", args));
+        reportFailure(shell, thrown, command.getCommandSpec().qualifiedName() + " --help", args));
     try {
       return line.execute(args);
     } finally {
@@ -254,15 +257,15 @@ public final class Backstay implements Callable<Integer> {
   /** Uses a switch: a map of constructor references would delay each command by 50 ms. */
   private static Object command(String word, Shell shell) {
     return switch (word) {
-      case "up" -> new UpCommand().in(shell);
-      case "down" -> new DownCommand().in(shell);
+      case "up" -> new UpCommand().withShell(shell);
+      case "down" -> new DownCommand().withShell(shell);
       case "catalog" -> CatalogCommands.of(shell);
       case "host" -> HostCommands.of(shell);
-      case "join" -> new JoinCommand().in(shell);
-      case "status" -> new StatusCommand().in(shell);
-      case "check" -> new CheckCommand().in(shell);
-      case "doctor" -> new DoctorCommand().in(shell);
-      case "console" -> new ConsoleCommand().in(shell);
+      case "join" -> new JoinCommand().withShell(shell);
+      case "status" -> new StatusCommand().withShell(shell);
+      case "check" -> new CheckCommand().withShell(shell);
+      case "doctor" -> new DoctorCommand().withShell(shell);
+      case "console" -> new ConsoleCommand().withShell(shell);
       case "group" -> GroupCommands.of(shell);
       case "recover" -> RecoverCommands.of(shell);
       case "repair" -> RepairCommands.of(shell);
@@ -271,19 +274,19 @@ public final class Backstay implements Callable<Integer> {
       case "backup" -> BackupCommand.of(shell);
       case "snapshot" -> SnapshotCommands.of(shell);
       case "point" -> PointCommands.of(shell);
-      case "restore" -> new RestoreCommand().in(shell);
+      case "restore" -> new RestoreCommand().withShell(shell);
       case "file" -> FileCommands.of(shell);
       case "export" -> ExportCommands.of(shell);
-      case "verify" -> new VerifyCommand().in(shell);
+      case "verify" -> new VerifyCommand().withShell(shell);
       case "disk" -> DiskCommands.of(shell);
       case "object" -> ObjectCommands.of(shell);
-      case "apply" -> new ApplyCommand().in(shell);
-      case "replicate" -> new ReplicateCommand().in(shell);
-      case "synchronize" -> new SynchronizeCommand().in(shell);
+      case "apply" -> new ApplyCommand().withShell(shell);
+      case "replicate" -> new ReplicateCommand().withShell(shell);
+      case "synchronize" -> new SynchronizeCommand().withShell(shell);
       case "replica" -> ReplicaCommands.of(shell);
       case "retention" -> RetentionCommands.of(shell);
-      case "merge" -> new MergeCommand().in(shell);
-      case "kick" -> new KickCommand().in(shell);
+      case "merge" -> new MergeCommand().withShell(shell);
+      case "kick" -> new KickCommand().withShell(shell);
       case "notify" -> NotifyCommands.of(shell);
       case "kit" -> KitCommands.of(shell);
       case "bucket" -> BucketCommands.of(shell);
@@ -303,7 +306,7 @@ public final class Backstay implements Callable<Integer> {
 
   static CommandLine commands(Shell shell) {
     CommandLine all = new CommandLine(new Backstay(shell));
-    for (String word : WORDS) all.addSubcommand(word, command(word, shell));
+    for (String word : COMMAND_NAMES) all.addSubcommand(word, command(word, shell));
     return all;
   }
 
@@ -313,17 +316,17 @@ public final class Backstay implements Callable<Integer> {
    */
   static CommandLine commands(Shell shell, String[] args) {
     String word = firstWord(args);
-    return WORDS.contains(word)
+    return COMMAND_NAMES.contains(word)
         ? new CommandLine(new Backstay(shell)).addSubcommand(word, command(word, shell))
         : commands(shell);
   }
 
-  private static boolean has(String[] args, String... options) {
+  private static boolean hasAnyOption(String[] args, String... options) {
     return !Collections.disjoint(List.of(args), List.of(options));
   }
 
   private static String firstWord(String[] args) {
-    return TypedCommand.words(List.of(args)).stream().findFirst().orElse("");
+    return CommandInvocation.positionalArguments(List.of(args)).stream().findFirst().orElse("");
   }
 
   @Option(
@@ -351,7 +354,7 @@ public final class Backstay implements Callable<Integer> {
     return 0;
   }
 
-  private static int usage(Shell shell, ParameterException wrong, String[] args) {
+  private static int reportUsageError(Shell shell, ParameterException wrong, String[] args) {
     // Parsing may have failed before it reached the output format option.
     List<String> words = Arrays.asList(args);
     for (OutputFormat format : List.of(OutputFormat.JSON, OutputFormat.JSONL)) {
@@ -364,11 +367,12 @@ public final class Backstay implements Callable<Integer> {
       }
     }
     CommandSpec command = wrong.getCommandLine().getCommandSpec();
-    Failure failure =
-        Failure.usage(message(wrong), attempted(args), next(wrong, command.qualifiedName()))
-            .withExit(command.exitCodeOnInvalidInput());
-    shell.output().error(failure);
-    return failure.exit();
+    CommandError commandError =
+        CommandError.usage(
+                message(wrong), attempted(args), usageHint(wrong, command.qualifiedName()))
+            .withExitCode(command.exitCodeOnInvalidInput());
+    shell.output().printError(commandError);
+    return commandError.exit();
   }
 
   private static String message(ParameterException wrong) {
@@ -395,18 +399,19 @@ public final class Backstay implements Callable<Integer> {
     return list.replaceFirst(Matcher.quoteReplacement("expected one of " + names));
   }
 
-  private static String next(ParameterException wrong, String command) {
+  private static String usageHint(ParameterException wrong, String command) {
     String help = command + " --help";
     if (!(wrong instanceof UnmatchedArgumentException unmatched)) return help;
     String word = unmatched.getUnmatched().getFirst();
-    Optional<String> meant =
-        Optional.ofNullable(OTHER_WORDS.get(command + " " + word))
+    Optional<String> suggested =
+        Optional.ofNullable(SUGGESTIONS.get(command + " " + word))
             .or(() ->
                 unmatched.getSuggestions().stream()
-                    .filter(near -> beginsAlike(near, word))
+                    .filter(near -> sharesPrefix(near, word))
                     .findFirst()
                     .map(near -> near.startsWith("-") ? near : command + " " + near));
-    if (meant.isPresent()) return "did you mean '%s'? See also %s".formatted(meant.get(), help);
+    if (suggested.isPresent())
+      return "did you mean '%s'? See also %s".formatted(suggested.get(), help);
     Set<String> commands = wrong.getCommandLine().getSubcommands().keySet();
     boolean isShort = !commands.isEmpty() && commands.size() <= COMMANDS_LISTED_MAX;
     return isShort
@@ -415,7 +420,7 @@ public final class Backstay implements Callable<Integer> {
   }
 
   /** Requires a common prefix: merely sharing letters does not make two words similar. */
-  private static boolean beginsAlike(String near, String word) {
+  private static boolean sharesPrefix(String near, String word) {
     int letters = Math.min(3, Math.min(near.length(), word.length()));
     return near.regionMatches(0, word, 0, letters);
   }
@@ -423,25 +428,25 @@ public final class Backstay implements Callable<Integer> {
   /**
    * @param help command that explains the correct usage
    */
-  private static int failed(Shell shell, Exception thrown, String help, String[] args) {
-    if (shell.debugging()) thrown.printStackTrace(shell.err());
-    Failure failure = Failure.of(thrown, attempted(args)).orHelp(help);
-    shell.output().error(failure);
-    return failure.exit();
+  private static int reportFailure(Shell shell, Exception thrown, String help, String[] args) {
+    if (shell.isDebugEnabled()) thrown.printStackTrace(shell.err());
+    CommandError commandError = CommandError.of(thrown, attempted(args)).withHelpHint(help);
+    shell.output().printError(commandError);
+    return commandError.exit();
   }
 
   /** Quotes the arguments so that they can be pasted into a shell. */
   private static String attempted(String[] args) {
     return Stream.of(args)
-        .map(arg -> InvitationLine.isOne(arg) ? "LINE" : arg) // contains a secret
+        .map(arg -> InvitationCode.looksLikeInvitation(arg) ? "LINE" : arg) // contains a secret
         .map(arg -> arg.matches("[\\w@%+=:,./~-]+") ? arg : "'" + arg.replace("'", "'\\''") + "'")
         .collect(Collectors.joining(" ", "backstay ", ""));
   }
 
-  static final class Release implements CommandLine.IVersionProvider {
+  static final class VersionProvider implements CommandLine.IVersionProvider {
     @Override
     public String[] getVersion() {
-      return new String[] {Version.software()};
+      return new String[] {Version.fullVersion()};
     }
   }
 }

@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.HelpPage;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -38,7 +38,7 @@ class CommandLineTest {
         new PrintStream(out, true, StandardCharsets.UTF_8),
         new PrintStream(err, true, StandardCharsets.UTF_8),
         Map.of("BACKSTAY_DIR", directory.toString()),
-        Time.system());
+        Env.system());
   }
 
   private int execute(String... args) {
@@ -50,7 +50,7 @@ class CommandLineTest {
   }
 
   private JsonNode error() throws IOException {
-    return Cbor.json().readTree(err()).path("error");
+    return Cbor.jsonMapper().readTree(err()).path("error");
   }
 
   @ParameterizedTest
@@ -181,7 +181,7 @@ class CommandLineTest {
   @Test
   void aRelativePathStartsAtTheCallersDirectory() {
     String here = Path.of("").toAbsolutePath().toString();
-    ServerPath paths = new ServerPath();
+    ServerPathConverter paths = new ServerPathConverter();
     assertThat(paths.convert("./x.img")).isEqualTo(here + "/x.img");
     assertThat(paths.convert("a/../x.img")).isEqualTo(here + "/x.img");
     assertThat(paths.convert("/srv/x.img")).isEqualTo("/srv/x.img");

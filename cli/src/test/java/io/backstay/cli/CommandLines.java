@@ -1,6 +1,6 @@
 package io.backstay.cli;
 
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import java.nio.file.Path;
 
 /** Runs command lines in the process of the tests, with the same code as the executable. */
@@ -12,7 +12,7 @@ public final class CommandLines {
    *
    * @param group the directory that the command works in, unless it names another
    */
-  public static Answer run(Path group, String... arguments) {
+  public static CliResult run(Path group, String... arguments) {
     return new LiveGroup(group).run(arguments);
   }
 }

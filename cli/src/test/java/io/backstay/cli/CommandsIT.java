@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Launch;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Schema;
@@ -98,7 +98,7 @@ class CommandsIT {
         group.backstay(
             ("volume add vol1 --copies 2 --spread rack --kind plain --device " + source)
                 .split(" "));
-    assertThat(refused.exit()).isEqualTo(4);
+    assertThat(refused.exitCode()).isEqualTo(4);
     assertThat(refused.error().path("code").asText()).isEqualTo("too-few-archives");
 
     JsonNode log = group.backstay("group", "log", "--last", "3").fitting("group-log"); // rule N7
@@ -116,27 +116,27 @@ class CommandsIT {
         .fitting("group-operator-add");
     LiveGroup hers = new LiveGroup(alice);
     assertThat(hers.backstay("volume", "list").fitting("volume-list")).hasSize(1);
-    assertThat(hers.backstay("up").exit()).as("nothing to start").isEqualTo(4);
+    assertThat(hers.backstay("up").exitCode()).as("nothing to start").isEqualTo(4);
     assertThat(group.backstay("group", "operator", "list").fitting("group-operator-list"))
         .hasSize(2);
     group.backstay("group", "operator", "remove", "alice").fitting("group-operator-remove");
-    assertThat(hers.backstay("server", "restart", "a0", "--yes").exit()).isNotZero();
+    assertThat(hers.backstay("server", "restart", "a0", "--yes").exitCode()).isNotZero();
   }
 
   @Test
   @Order(2)
   void missingObjectsAreReportedAsNotFound() {
-    assertThat(group.backstay("point", "list", "nothing").exit()).isEqualTo(6);
-    assertThat(group.backstay("volume", "show", "nothing").exit()).isEqualTo(6);
-    assertThat(group.backstay("run", "show", "full-backup/nothing").exit()).isEqualTo(6);
+    assertThat(group.backstay("point", "list", "nothing").exitCode()).isEqualTo(6);
+    assertThat(group.backstay("volume", "show", "nothing").exitCode()).isEqualTo(6);
+    assertThat(group.backstay("run", "show", "full-backup/nothing").exitCode()).isEqualTo(6);
     LiveGroup.Ran backup = group.backstay("backup", "full", "nothing");
-    assertThat(backup.exit()).isEqualTo(6);
+    assertThat(backup.exitCode()).isEqualTo(6);
     assertThat(backup.error().path("code").asText()).isEqualTo("unknown-volume");
     assertThat(Schema.of("error").misfits(error(backup))).isEmpty();
   }
 
   private static JsonNode error(LiveGroup.Ran ran) {
-    return Cbor.json().createObjectNode().set("error", ran.error());
+    return Cbor.jsonMapper().createObjectNode().set("error", ran.error());
   }
 
   @Test
@@ -155,14 +155,14 @@ class CommandsIT {
             .fitting("detached");
     assertThat(attached.path("how").asText()).as("rule K2").isEqualTo("ATTACHED");
     LiveGroup.Ran other = group.backstay("backup", "full", "vol0", "--detach");
-    assertThat(other.exit()).as("rule K2").isEqualTo(7);
+    assertThat(other.exitCode()).as("rule K2").isEqualTo(7);
     assertThat(other.error().path("code").asText()).isEqualTo("already-running");
 
     JsonNode open = group.backstay("run", "list", "--open").fitting("run-list");
     assertThat(open).hasSize(1);
     JsonNode cancelled = group.backstay("run", "cancel", "full-backup/vol0").fitting("run-cancel");
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
-    assertThat(group.backstay("run", "wait", "full-backup/vol0").exit()).isEqualTo(5);
+    assertThat(group.backstay("run", "wait", "full-backup/vol0").exitCode()).isEqualTo(5);
   }
 
   private long durableBytes() {
@@ -179,7 +179,7 @@ class CommandsIT {
   void ctrlCDetachesAndTheRunContinues() throws Exception {
     // Background jobs of a shell, and their child processes, ignore Ctrl-C.
     List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
-    command.addAll(Launch.asThisProcess().backstay());
+    command.addAll(ProcessLauncher.fromCurrentProcess().backstay());
     command.addAll(List.of("backup", "full", "vol0", "--rate-limit", "2MiB/s"));
     command.addAll(List.of("--dir", group.directory().toString()));
     Path said = directory.resolve("detached.err");
@@ -243,11 +243,11 @@ class CommandsIT {
     assertThat(whatARestoreWouldDo().path("needsOverwrite").asBoolean()).isTrue();
     LiveGroup.Ran again =
         group.backstay("restore", "vol0", "--rate-limit", "1GiB/s", "--to", target.toString());
-    assertThat(again.exit()).as("rule K6").isEqualTo(4);
+    assertThat(again.exitCode()).as("rule K6").isEqualTo(4);
     assertThat(again.error().path("code").asText()).isEqualTo("not-empty");
     LiveGroup.Ran asked =
         group.backstay("restore", "vol0", "--overwrite", "--to", target.toString());
-    assertThat(asked.exit()).as("rule K5: nobody confirmed").isEqualTo(12);
+    assertThat(asked.exitCode()).as("rule K5: nobody confirmed").isEqualTo(12);
 
     Files.write(target, new byte[SIZE_BYTES]);
     group
@@ -299,7 +299,7 @@ class CommandsIT {
     long older = newest - 1;
     LiveGroup.Ran refused =
         group.backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(newest));
-    assertThat(refused.exit()).as("rule L10").isEqualTo(4);
+    assertThat(refused.exitCode()).as("rule L10").isEqualTo(4);
     group
         .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
         .fitting("point-delete");
@@ -317,7 +317,7 @@ class CommandsIT {
     assertThat(
             group
                 .backstay("restore", "vol0", "--gid", "99", "--to", directory + "/never.img")
-                .exit())
+                .exitCode())
         .isIn(6, 13);
   }
 
@@ -327,7 +327,7 @@ class CommandsIT {
   void commandsThatNeedALogAreRefusedForAPlainVolume() {
     for (String line : List.of("snapshot take vol0", "snapshot enable vol0 --gid 1", "kick vol0")) {
       LiveGroup.Ran refused = group.backstay(line.split(" "));
-      assertThat(refused.exit()).as(line).isEqualTo(4);
+      assertThat(refused.exitCode()).as(line).isEqualTo(4);
       assertThat(refused.error().path("code").asText()).as(line).isEqualTo("needs-log");
     }
   }
@@ -338,7 +338,7 @@ class CommandsIT {
   void aPolicyCoversVolumesThatAreAddedLater() throws Exception {
     String add = "policy add disks --volumes disk* --every 1h --keep 14d,12m";
     group.backstay(add.split(" ")).fitting("schedule-change");
-    assertThat(group.backstay(add.split(" ")).exit()).as("it exists").isEqualTo(4);
+    assertThat(group.backstay(add.split(" ")).exitCode()).as("it exists").isEqualTo(4);
     // Pause them, or they would start runs if the test ran on the hour.
     for (String schedule : List.of("disks", "disks-keep"))
       group.backstay("schedule", "pause", schedule).fitting("schedule-change");
@@ -360,8 +360,8 @@ class CommandsIT {
 
     group.backstay("policy", "remove", "disks").fitting("schedule-change");
     assertThat(group.backstay("policy", "list").fitting("policy-list")).isEmpty();
-    assertThat(group.backstay("policy", "remove", "disks").exit()).isEqualTo(6);
-    assertThat(group.backstay("retention", "apply", "disk1").exit())
+    assertThat(group.backstay("policy", "remove", "disks").exitCode()).isEqualTo(6);
+    assertThat(group.backstay("retention", "apply", "disk1").exitCode())
         .as("no policy any more")
         .isEqualTo(4);
 
@@ -397,7 +397,7 @@ class CommandsIT {
 
     var answer = group.backstay(add.split(" "));
 
-    assertThat(answer.exit()).isEqualTo(3);
+    assertThat(answer.exitCode()).isEqualTo(3);
     JsonNode result = answer.shapedAs("volume-add-several");
     assertThat(result.at("/existing/0").asText()).isEqualTo("vol0");
     assertThat(result.at("/added/0/volume").asText()).isEqualTo("many1");
@@ -414,14 +414,14 @@ class CommandsIT {
     group.backstay(add).fitting("volume-add");
     JsonNode set = group.backstay("volume", "set", "db", "--before-cut", "true").json();
     assertThat(set.path("beforeCut").asText()).isEqualTo("true");
-    JsonNode both = group.succeed("volume", "set", "db", "--after-cut", "sync");
+    JsonNode both = group.runChecked("volume", "set", "db", "--after-cut", "sync");
     assertThat(both.path("beforeCut").asText()).as("unchanged").isEqualTo("true");
     assertThat(both.path("afterCut").asText()).isEqualTo("sync");
-    assertThat(group.succeed("volume", "show", "db", "--hooks")).isEqualTo(both);
-    assertThat(group.succeed("volume", "set", "db", "--remove-hooks").fieldNames())
+    assertThat(group.runChecked("volume", "show", "db", "--hooks")).isEqualTo(both);
+    assertThat(group.runChecked("volume", "set", "db", "--remove-hooks").fieldNames())
         .toIterable()
         .containsOnly("volume", "device");
-    group.succeed("volume", "set", "db", "--before-cut", "true");
+    group.runChecked("volume", "set", "db", "--before-cut", "true");
     group.backstay("volume", "delete", "db", "--yes").fitting("volume-delete");
     group.backstay(add).fitting("volume-add");
     JsonNode later = group.backstay("volume", "show", "db", "--hooks").fitting("volume-hooks");
@@ -462,7 +462,7 @@ class CommandsIT {
 
   /** Starts a run as the web UI does, without an approval. */
   private void startInTemporal(RunInput<?> input) throws Exception {
-    try (GroupConnection connection = new GroupConnection(group.layout(), Time.system())) {
+    try (GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
       connection.runs(GroupFile.read(group.layout())).start(input);
     }
   }
@@ -485,19 +485,19 @@ class CommandsIT {
     group.kill("supervisor");
     group.kill("temporal");
     LiveGroup.Ran list = group.backstay("run", "list", "--volume", "vol0");
-    assertThat(list.exit()).as("that is not all").isEqualTo(3);
+    assertThat(list.exitCode()).as("that is not all").isEqualTo(3);
     JsonNode runs = list.shapedAs("run-list");
     assertThat(runs).as("rule F4").isNotEmpty();
     assertThat(runs).allSatisfy(run -> assertThat(run.path("source").asText()).isEqualTo("ledger"));
-    assertThat(group.backstay("backup", "full", "vol0").exit()).isEqualTo(8);
+    assertThat(group.backstay("backup", "full", "vol0").exitCode()).isEqualTo(8);
     group.up();
   }
 
   @Test
   @Order(11)
   void clearingAVolumeNeedsApproval() throws Exception {
-    assertThat(group.backstay("volume", "delete", "vol0").exit()).as("rule K5").isEqualTo(12);
-    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
+    assertThat(group.backstay("volume", "delete", "vol0").exitCode()).as("rule K5").isEqualTo(12);
+    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exitCode())
         .as("nothing waits")
         .isEqualTo(6);
     startInTemporal(new ClearVolumeWorkflow.Input("vol0", null, null));
@@ -505,7 +505,7 @@ class CommandsIT {
         "it waits for an operator (rule U3)",
         () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));
     assertThat(points("vol0")).isPositive();
-    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit()).isEqualTo(12);
+    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exitCode()).isEqualTo(12);
     group.backstay("run", "approve", "clear-volume/vol0", "--yes").fitting("run-approve");
     group.backstay("run", "wait", "clear-volume/vol0").fitting("volume-delete");
     assertThat(group.backstay("volume", "list").fitting("volume-list")).isEmpty();
@@ -524,15 +524,15 @@ class CommandsIT {
     Path elsewhere = directory.resolve("elsewhere.img");
     group.backstay("restore", copy, "--to", elsewhere.toString()).fitting("restore");
     assertThat(Files.mismatch(source, elsewhere)).isEqualTo(-1);
-    assertThat(group.backstay("volume", "delete", copy, "--yes").exit())
+    assertThat(group.backstay("volume", "delete", copy, "--yes").exitCode())
         .as("not for good on the same day")
         .isEqualTo(7);
 
     JsonNode back = group.backstay("volume", "undelete", "vol0").fitting("volume-undelete");
-    assertThat(back.has("trouble")).as("%s", back).isFalse();
+    assertThat(back.has("error")).as("%s", back).isFalse();
     assertThat(points("vol0")).isPositive();
     group.backstay("backup", "hash", "vol0").fitting("backup-hash");
-    assertThat(group.backstay("volume", "undelete", "vol0").exit())
+    assertThat(group.backstay("volume", "undelete", "vol0").exitCode())
         .as("nothing is left")
         .isEqualTo(6);
   }
@@ -542,17 +542,17 @@ class CommandsIT {
   void aBackupIsFullOnlyIfTheVolumeHasNoPoint() throws IOException {
     for (String volume : List.of("auto0", "auto1")) {
       Path disk = Files.write(directory.resolve(volume + ".img"), new byte[1 << 20]);
-      group.succeed("volume", "add", volume, "--kind", "plain", "--device", disk.toString());
+      group.runChecked("volume", "add", volume, "--kind", "plain", "--device", disk.toString());
     }
 
-    assertThat(group.succeed("backup", "auto0").path("workflowId").asText())
+    assertThat(group.runChecked("backup", "auto0").path("workflowId").asText())
         .isEqualTo("full-backup/auto0");
-    assertThat(group.succeed("backup", "auto0").path("workflowId").asText())
+    assertThat(group.runChecked("backup", "auto0").path("workflowId").asText())
         .isEqualTo("hash-backup/auto0");
     assertThat(group.backstay("backup", "auto*").fitting("backup-several").path("done")).hasSize(2);
 
     for (String volume : List.of("auto0", "auto1"))
-      assertThat(group.succeed("run", "list", "--volume", volume).findValuesAsText("type"))
+      assertThat(group.runChecked("run", "list", "--volume", volume).findValuesAsText("type"))
           .containsOnlyOnce("FullBackup");
   }
 
@@ -565,7 +565,7 @@ class CommandsIT {
     Path program = directory.resolve("Backup.java");
     Files.writeString(program, manual.split("```java\n")[1].split("```")[0]);
     Path disk = Files.write(directory.resolve("api.img"), new byte[1 << 20]);
-    group.succeed("volume", "add", "api", "--kind", "plain", "--device", disk.toString());
+    group.runChecked("volume", "add", "api", "--kind", "plain", "--device", disk.toString());
     Path out = directory.resolve("api.out");
 
     Process java =

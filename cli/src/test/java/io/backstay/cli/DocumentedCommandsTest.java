@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -66,7 +66,7 @@ class DocumentedCommandsTest {
             .toArray(String[]::new);
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
-        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
+        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
     CommandLine program = Backstay.commands(shell, words).setCaseInsensitiveEnumValuesAllowed(true);
     assertThatCode(() -> program.parseArgs(words)).as(line).doesNotThrowAnyException();
   }

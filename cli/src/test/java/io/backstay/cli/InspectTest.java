@@ -47,7 +47,7 @@ class InspectTest extends OfflineCommands {
     assertThat(execute("tool", "inspect", "--records", file, "-o", "jsonl")).isZero();
     List<String> lines = out().lines().toList();
     assertThat(lines).hasSize(8);
-    assertThat(Schema.of("tool-inspect-wlog").misfits(Cbor.json().readTree(lines.getLast())))
+    assertThat(Schema.of("tool-inspect-wlog").misfits(Cbor.jsonMapper().readTree(lines.getLast())))
         .isEmpty();
   }
 
@@ -160,10 +160,10 @@ class InspectTest extends OfflineCommands {
     SuperSector sector =
         SuperSector.format(layout, 7, new SessionUuid(1, 2), "ours", 0, 2048).withLsids(0, 1);
     sector.write(ByteBuffer.wrap(image).position(LogLayout.FIRST_SUPER_BYTES));
-    sector.write(ByteBuffer.wrap(image).position((int) layout.secondSuperBytes()));
+    sector.write(ByteBuffer.wrap(image).position((int) layout.secondSuperOffsetBytes()));
     PackBuilder pack = new PackBuilder(4096, 0);
     pack.addDiscard(0, 2048);
-    pack.build().write(ByteBuffer.wrap(image).position((int) layout.physicalBytes(0)), 7);
+    pack.build().write(ByteBuffer.wrap(image).position((int) layout.physicalOffsetBytes(0)), 7);
     return image;
   }
 }

@@ -3,15 +3,15 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.CommandInvocation;
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.TypedCommand;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.host.group.Launch;
-import io.backstay.host.supervisor.Group;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessIdentity;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Schema;
 import java.io.IOException;
@@ -37,11 +37,11 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   private final Map<String, String> variables = new HashMap<>();
 
   public LiveGroup(Path directory) {
-    super(LiveGroup::typed, System.getenv(), directory, Time.system());
+    super(LiveGroup::typed, System.getenv(), directory, Env.system());
   }
 
   private static int typed(Shell shell, String... words) {
-    return new TypedCommand(shell, "backstay " + String.join(" ", words), List.of(words))
+    return new CommandInvocation(shell, "backstay " + String.join(" ", words), List.of(words))
         .run(() -> Backstay.execute(shell, words));
   }
 
@@ -69,13 +69,13 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   }
 
   /** The answer of a command, and whether it matches its schema. */
-  public static final class Ran extends Answer {
-    Ran(Answer answer) {
-      super(answer);
+  public static final class Ran extends CliResult {
+    Ran(CliResult cliResult) {
+      super(cliResult);
     }
 
     Ran succeeded() {
-      assertThat(exit()).as("%s", this).isZero();
+      assertThat(exitCode()).as("%s", this).isZero();
       return this;
     }
 
@@ -94,18 +94,18 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
 
   /** Runs a command in this process, with -o json. */
   public Ran backstay(String... arguments) {
-    return new Ran(ask(arguments));
+    return new Ran(runJson(arguments));
   }
 
   /** Runs a command that must exit 0. */
   @Override
-  public JsonNode succeed(String... arguments) {
-    return succeeded(ask(arguments));
+  public JsonNode runChecked(String... arguments) {
+    return succeeded(runJson(arguments));
   }
 
-  private JsonNode succeeded(Answer answer) {
-    if (answer.exit() != 0) throw new AssertionError(answer + logs());
-    return answer.json();
+  private JsonNode succeeded(CliResult cliResult) {
+    if (cliResult.exitCode() != 0) throw new AssertionError(cliResult + logs());
+    return cliResult.json();
   }
 
   @Override
@@ -114,7 +114,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
       JsonNode status = super.up(more);
       assertThat(Schema.of("status").misfits(status)).isEmpty();
       return status;
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new AssertionError(e);
     }
   }
@@ -127,7 +127,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
         throw new AssertionError("no end of %s: %s".formatted(line, Files.readString(err)));
       }
       return new Ran(
-          new Answer(line, process.exitValue(), Files.readString(out), Files.readString(err)));
+          new CliResult(line, process.exitValue(), Files.readString(out), Files.readString(err)));
     }
   }
 
@@ -181,7 +181,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
 
   /** Process id of a server, of "temporal" or of "supervisor". */
   public long pid(String server) {
-    return process(server).orElseThrow().pid();
+    return findProcess(server).orElseThrow().pid();
   }
 
   /** Sends a signal such as STOP or CONT. */
@@ -201,7 +201,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
       if (shown.path("waiting").toString().contains(word)) return shown;
       if (shown.hasNonNull("ended"))
         throw new AssertionError("over without waiting for " + word + ": " + shown);
-      Time.system().sleep(ASK_EVERY);
+      Env.system().sleep(QUERY_INTERVAL);
     }
   }
 
@@ -224,8 +224,8 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     }
   }
 
-  Group group() {
-    return new Group(layout(), Launch.asThisProcess(), Time.system());
+  GroupController group() {
+    return new GroupController(layout(), ProcessLauncher.fromCurrentProcess(), Env.system());
   }
 
   @Override
@@ -247,8 +247,8 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   /** Like {@link #kill}, but waits until the replacement process is running. */
   public void killAndAwaitNext(String server) throws InterruptedException {
     ProcessIdentity dead = kill(server);
-    while (process(server).filter(next -> !next.equals(dead)).isEmpty())
-      time().sleep(Duration.ofMillis(20));
+    while (findProcess(server).filter(next -> !next.equals(dead)).isEmpty())
+      env().sleep(Duration.ofMillis(20));
   }
 
   /**
@@ -259,7 +259,8 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   public Path addDirectoryBucket(String name, Path parent) throws IOException {
     Path bucket = Files.createDirectory(parent.resolve(name));
     Path passphrase = Files.writeString(parent.resolve("passphrase"), "walnut orbit candle fjord");
-    succeed("bucket", "add", name, bucket.toString(), "--passphrase-file", passphrase.toString());
+    runChecked(
+        "bucket", "add", name, bucket.toString(), "--passphrase-file", passphrase.toString());
     return passphrase;
   }
 }

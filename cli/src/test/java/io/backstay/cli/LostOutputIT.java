@@ -2,7 +2,7 @@ package io.backstay.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.host.group.Launch;
+import io.backstay.host.group.ProcessLauncher;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +17,7 @@ class LostOutputIT {
     List<String> line = new ArrayList<>(List.of("bash", "-c"));
     line.add("set -o pipefail; \"$@\" " + arguments);
     line.add("bash");
-    line.addAll(Launch.asThisProcess().backstay());
+    line.addAll(ProcessLauncher.fromCurrentProcess().backstay());
     Process process =
         new ProcessBuilder(line).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
     String err = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);

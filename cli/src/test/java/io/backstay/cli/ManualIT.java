@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -54,7 +54,8 @@ class ManualIT {
 
   @Test
   void eachCommandHasAManualPage() throws Exception {
-    assertThat(CommandLines.run(directory, "manual", "--to", directory.toString()).exit()).isZero();
+    assertThat(CommandLines.run(directory, "manual", "--to", directory.toString()).exitCode())
+        .isZero();
     assertThat(Files.readString(directory.resolve("backstay-volume-add.1")))
         .startsWith(".TH \"BACKSTAY-VOLUME-ADD\" 1")
         .contains("\n.SH SYNOPSIS\n", "\\-\\-device", "\n.SH EXAMPLES\n");
@@ -82,7 +83,7 @@ class ManualIT {
             new PrintStream(new ByteArrayOutputStream(), true, StandardCharsets.UTF_8),
             new PrintStream(err, true, StandardCharsets.UTF_8),
             Map.of("BACKSTAY_DIR", directory.resolve("group").toString()),
-            Time.system());
+            Env.system());
     assertThat(Backstay.execute(shell, file, words)).as("%s", err).isEqualTo(exit);
     return err.toString(StandardCharsets.UTF_8);
   }
@@ -90,7 +91,7 @@ class ManualIT {
   @Test
   void theCommandLineOverridesTheDefaultsFile() throws IOException {
     String error = ran("output=json\n", 6, "volume", "list");
-    assertThat(Cbor.json().readTree(error).path("error").path("code").asText())
+    assertThat(Cbor.jsonMapper().readTree(error).path("error").path("code").asText())
         .isEqualTo("not-found");
     assertThat(ran("output=json\n", 6, "volume", "list", "-o", "text")).startsWith("backstay: ");
     assertThat(ran("backstay.restore.rate-limit=fast\n", 2, "restore", "vol0", "--to", "/x"))

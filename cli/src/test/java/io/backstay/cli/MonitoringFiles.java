@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.archive.PoolMeters;
-import io.backstay.model.PoolScheme;
+import io.backstay.archive.PoolMetrics;
+import io.backstay.model.ErasureScheme;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.io.IOException;
@@ -27,7 +27,7 @@ final class MonitoringFiles {
   static final Path DIRECTORY =
       Path.of(System.getProperty("backstay.root", ".."), "deployment/monitoring");
 
-  /** Exists only while a volume is late. {@code LateVolumesTest} checks its name and labels. */
+  /** Exists only while a volume is late. {@code LateVolumeGaugeTest} checks its name and labels. */
   private static final String LATE =
       "backstay_schedule_late_seconds{group=\"\",schedule=\"\",volume=\"\"} 1";
 
@@ -72,9 +72,9 @@ final class MonitoringFiles {
   private static String ofPool() {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     registry.config().commonTags("group", "g", "server", "a0");
-    PoolFacts.Disk disk = new PoolFacts.Disk("/d", PoolFacts.DiskState.HEALTHY, 0, 0, 0, 0, "");
-    PoolFacts.Repair repair =
-        new PoolFacts.Repair(
+    PoolInfo.Disk disk = new PoolInfo.Disk("/d", PoolInfo.DiskState.HEALTHY, 0, 0, 0, 0, "");
+    PoolInfo.RepairProgress repair =
+        new PoolInfo.RepairProgress(
             true,
             0,
             0,
@@ -86,10 +86,10 @@ final class MonitoringFiles {
             Optional.empty(),
             0,
             List.of());
-    new PoolMeters(registry)
-        .show(
-            new PoolFacts(
-                PoolScheme.DEFAULT, PoolFacts.State.HEALTHY, "", 2, List.of(disk), repair));
+    new PoolMetrics(registry)
+        .update(
+            new PoolInfo(
+                ErasureScheme.DEFAULT, PoolInfo.State.HEALTHY, "", 2, List.of(disk), repair));
     return registry.scrape();
   }
 
@@ -98,7 +98,7 @@ final class MonitoringFiles {
     List<String> queries =
         new ArrayList<>(
             List.of(Files.readString(DIRECTORY.resolve("alerts.yml")).split("- alert:")));
-    JsonNode dashboard = Cbor.json().readTree(DIRECTORY.resolve("dashboard.json").toFile());
+    JsonNode dashboard = Cbor.jsonMapper().readTree(DIRECTORY.resolve("dashboard.json").toFile());
     for (JsonNode target : dashboard.findParents("expr"))
       queries.add(target.get("expr").asText() + " " + target.get("legendFormat").asText());
     queries.addAll(dashboard.findValuesAsText("query"));

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.diagnosis.Choice;
-import io.backstay.diagnosis.Condition;
-import io.backstay.diagnosis.Copy;
-import io.backstay.diagnosis.Evidence;
-import io.backstay.diagnosis.Site;
-import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.CopyCondition;
+import io.backstay.diagnosis.RemedyChoice;
+import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
+import io.backstay.diagnosis.VolumeCopy;
 import io.backstay.diagnosis.VolumeDiagnosis;
-import io.backstay.diagnosis.Way;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Shipping;
+import io.backstay.diagnosis.VolumeEvidence;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.Time;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -74,7 +74,7 @@ class NamedCommandsTest {
 
   private static Shell shell() {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    return new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
+    return new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
   }
 
   @Test
@@ -87,7 +87,7 @@ class NamedCommandsTest {
             texts.stream()
                 .filter(text ->
                     !(text.file().equals("Backstay.java")
-                        && Backstay.OTHER_WORDS.containsKey(text.text())))
+                        && Backstay.SUGGESTIONS.containsKey(text.text())))
                 .flatMap(text ->
                     invalidMentions(text.text()).map(command -> text.file() + ": " + command)))
         .isEmpty();
@@ -146,7 +146,7 @@ class NamedCommandsTest {
 
   private static boolean isCommandWord(String word) {
     return program.getSubcommands().containsKey(word)
-        || Backstay.OTHER_WORDS.containsKey("backstay " + word);
+        || Backstay.SUGGESTIONS.containsKey("backstay " + word);
   }
 
   /** Checks command words and options. Messages leave out values, or have placeholders for them. */
@@ -168,9 +168,9 @@ class NamedCommandsTest {
     return true;
   }
 
-  private static ProtectionRecord record(VolumeKind kind) {
+  private static VolumeRecord record(VolumeKind kind) {
     boolean isLogged = kind == VolumeKind.LOGGED;
-    return ProtectionRecord.builder()
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(kind)
@@ -180,7 +180,8 @@ class NamedCommandsTest {
         .archives(ARCHIVES)
         .primary("a0")
         .log(isLogged ? Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)) : Optional.empty())
-        .shipping(isLogged ? Optional.of(Shipping.by(List.of("p0"))) : Optional.empty())
+        .shipping(
+            isLogged ? Optional.of(ShippingSettings.defaults(List.of("p0"))) : Optional.empty())
         .build();
   }
 
@@ -189,27 +190,30 @@ class NamedCommandsTest {
     Set<String> commands = new TreeSet<>();
     for (VolumeKind kind : VolumeKind.values())
       for (boolean answers : new boolean[] {false, true})
-        for (Way way : EnumSet.complementOf(EnumSet.of(Way.REPLACE, Way.REBUILD, Way.MANUAL)))
-          for (Copy.Kind copy : Copy.Kind.values())
+        for (RemedyKind way :
+            EnumSet.complementOf(
+                EnumSet.of(RemedyKind.REPLACE, RemedyKind.REBUILD, RemedyKind.MANUAL)))
+          for (VolumeCopy.Kind copy : VolumeCopy.Kind.values())
             for (String server : ARCHIVES)
-              commands.addAll(commands(record(kind), answers, way, new Copy(copy, server)));
+              commands.addAll(commands(record(kind), answers, way, new VolumeCopy(copy, server)));
     return commands;
   }
 
   private static List<String> commands(
-      ProtectionRecord record, boolean answers, Way way, Copy finding) {
+      VolumeRecord record, boolean answers, RemedyKind kind, VolumeCopy finding) {
     Reply.Volumes nothing = new Reply.Volumes(List.of());
-    Evidence evidence =
-        new Evidence(
+    VolumeEvidence evidence =
+        new VolumeEvidence(
             "c0",
-            Condition.FINE,
+            CopyCondition.HEALTHY,
             record,
             answers ? Map.of("a0", nothing, "a1", nothing, "s0", nothing) : Map.of(),
             Map.of(),
             Instant.EPOCH);
-    Choice choice = new Choice(way, new Copy(Copy.Kind.ARCHIVE, "a1"), List.of());
-    return new VolumeDiagnosis(evidence, Site.UNKNOWN)
-        .remedy(finding, choice).steps().stream().map(Step::command).toList();
+    RemedyChoice choice =
+        new RemedyChoice(kind, new VolumeCopy(VolumeCopy.Kind.ARCHIVE, "a1"), List.of());
+    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+        .remedy(finding, choice).steps().stream().map(RemedyStep::command).toList();
   }
 
   @Test

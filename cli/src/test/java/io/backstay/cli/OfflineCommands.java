@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.command.Shell;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
@@ -31,7 +31,7 @@ abstract class OfflineCommands {
     asked[args.length + 1] = "json";
     out.reset();
     assertThat(execute(asked)).as(err()).isEqualTo(exit);
-    JsonNode answer = Cbor.json().readTree(out());
+    JsonNode answer = Cbor.jsonMapper().readTree(out());
     assertThat(Schema.of(schema).misfits(answer)).isEmpty();
     return answer;
   }
@@ -43,7 +43,7 @@ abstract class OfflineCommands {
             new PrintStream(out, true, StandardCharsets.UTF_8),
             new PrintStream(err, true, StandardCharsets.UTF_8),
             Map.of("BACKSTAY_DIR", directory.toString()),
-            Time.system());
+            Env.system());
     return Backstay.execute(shell, args);
   }
 

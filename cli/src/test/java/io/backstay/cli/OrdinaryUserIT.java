@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
-import io.backstay.host.supervisor.Group;
-import io.backstay.seam.Time;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.supervisor.GroupController;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Cbor;
 import java.io.File;
@@ -57,7 +57,11 @@ class OrdinaryUserIT {
   @AfterEach
   void end() throws Exception {
     if (home != null) {
-      new Group(new Layout(home.resolve("group")), Launch.asThisProcess(), Time.system()).kill();
+      new GroupController(
+              new GroupLayout(home.resolve("group")),
+              ProcessLauncher.fromCurrentProcess(),
+              Env.system())
+          .kill();
     }
   }
 
@@ -92,7 +96,7 @@ class OrdinaryUserIT {
   private JsonNode backstay(String... arguments) throws Exception {
     int exit = exitOf(arguments);
     assertThat(exit).as("%s: %s", List.of(arguments), said()).isZero();
-    return Cbor.json().readTree(home.resolveSibling("out").toFile());
+    return Cbor.jsonMapper().readTree(home.resolveSibling("out").toFile());
   }
 
   private String said() throws IOException {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.gateway.api.Api;
+import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.ServerRecord;
@@ -74,13 +74,13 @@ class ServingCommandsIT {
     group.backstay("volume", "list").fitting("volume-list");
 
     LiveGroup.Ran refused = group.backstay("snapshot", "take", "vol1", "--label", "early");
-    assertThat(refused.exit()).isEqualTo(4);
+    assertThat(refused.exitCode()).isEqualTo(4);
     assertThat(refused.error().path("code").asText()).isEqualTo("not-protected");
 
     JsonNode stopped = group.backstay("volume", "stop", "vol1").fitting("volume-serving");
     assertThat(stopped.path("state").asText()).isEqualTo("STOPPED");
-    assertThat(group.backstay("volume", "stop", "nothing").exit()).isEqualTo(6);
-    assertThat(group.backstay("volume", "resize", "vol1", "--size", "64M").exit()).isEqualTo(4);
+    assertThat(group.backstay("volume", "stop", "nothing").exitCode()).isEqualTo(6);
+    assertThat(group.backstay("volume", "resize", "vol1", "--size", "64M").exitCode()).isEqualTo(4);
     JsonNode started = group.backstay("volume", "start", "vol1").fitting("volume-serving");
     assertThat(started.path("nbdUri").asText()).startsWith("nbd+unix:");
 
@@ -88,14 +88,15 @@ class ServingCommandsIT {
     assertThat(set.path("changes")).hasSize(2);
     assertThat(set.path("changes").path(0).path("from").asText()).isEqualTo("snappy");
     assertThat(set("vol1", "--compression", "zstd:3").path("changes")).isEmpty();
-    assertThat(group.backstay("volume", "set", "vol1", "--proxy", "p7").exit()).isEqualTo(6);
-    assertThat(group.backstay("volume", "set", "vol1", "--compression", "zip").exit()).isEqualTo(2);
-    assertThat(group.backstay("volume", "set", "vol1").exit()).isEqualTo(2);
+    assertThat(group.backstay("volume", "set", "vol1", "--proxy", "p7").exitCode()).isEqualTo(6);
+    assertThat(group.backstay("volume", "set", "vol1", "--compression", "zip").exitCode())
+        .isEqualTo(2);
+    assertThat(group.backstay("volume", "set", "vol1").exitCode()).isEqualTo(2);
     JsonNode shown = group.backstay("volume", "show", "vol1").fitting("volume-show");
     assertThat(shown.path("settings").path("compression").asText()).isEqualTo("zstd:3");
     assertThat(shown.path("settings").path("cutSeconds").asInt()).isEqualTo(30);
 
-    assertThat(group.backstay("volume", "reset", "vol1").exit()).isEqualTo(12);
+    assertThat(group.backstay("volume", "reset", "vol1").exitCode()).isEqualTo(12);
     JsonNode reset = group.backstay("volume", "reset", "vol1", "--yes").fitting("volume-serving");
     assertThat(reset.path("session").asInt()).isEqualTo(1);
     group.backstay("volume", "accept-loss", "vol1", "--yes").fitting("volume-serving");
@@ -128,18 +129,18 @@ class ServingCommandsIT {
 
     command[4] = "db2";
     LiveGroup.Ran taken = group.backstay(command);
-    assertThat(taken.exit()).isEqualTo(4);
+    assertThat(taken.exitCode()).isEqualTo(4);
     assertThat(taken.error().path("code").asText()).isEqualTo("not-empty");
     command[2] = "nothing";
-    assertThat(group.backstay(command).exit()).isEqualTo(6);
+    assertThat(group.backstay(command).exitCode()).isEqualTo(6);
     command[8] = "366";
-    assertThat(group.backstay(command).exit()).isEqualTo(2);
+    assertThat(group.backstay(command).exitCode()).isEqualTo(2);
   }
 
   /** Listens on all addresses, which requires TLS. */
   private void serveOverTls() throws IOException, InterruptedException {
-    Path file = group.layout().config("s0");
-    ObjectNode config = (ObjectNode) Cbor.json().readTree(file.toFile());
+    Path file = group.layout().configFile("s0");
+    ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(file.toFile());
     int port;
     try (ServerSocket any = new ServerSocket(0)) {
       port = any.getLocalPort();
@@ -200,15 +201,15 @@ class ServingCommandsIT {
   void theMetricsAndTheApiMatchTheirDescriptions() throws Exception {
     group.up("--gateways", "1");
     add("seen", "--size", "16M");
-    group.succeed("backup", "full", "seen");
+    group.runChecked("backup", "full", "seen");
     try (RawClient client = connect("seen")) {
       client.store(0, new byte[512]);
     }
     // Otherwise the scrub's metrics would appear only after ten minutes.
-    group.succeed("verify", "seen", "--full");
-    group.succeed("verify", "seen", "--source");
+    group.runChecked("verify", "seen", "--full");
+    group.runChecked("verify", "seen", "--source");
     group.addDirectoryBucket("usb", directory);
-    group.succeed("replicate", "seen", "--to", "usb");
+    group.runChecked("replicate", "seen", "--to", "usb");
     for (String metric : List.of("proven_age_seconds", "bucket_damaged_points"))
       Await.until(metric, () -> metrics().contains("backstay_%s{".formatted(metric)));
     MonitoringFiles.assertExposedBy(metrics());
@@ -222,22 +223,23 @@ class ServingCommandsIT {
                 HttpRequest.newBuilder(URI.create(origin + Route.PREFIX + path))
                     .header("Authorization", "Bearer " + token));
     Await.until("the next survey", () -> api.apply("/volumes").contains("\"seen\""));
-    for (Route route : Api.ROUTES) {
+    for (Route route : ApiRoutes.ROUTES) {
       if (route.access() != Route.Access.SEE
           || route.result().contains("/")
           || route.parameters().stream().anyMatch(Route.Parameter::required)) continue;
-      JsonNode answer = Cbor.json().readTree(api.apply(route.path().replace("{volume}", "seen")));
+      JsonNode answer =
+          Cbor.jsonMapper().readTree(api.apply(route.path().replace("{volume}", "seen")));
       assertThat(Schema.of(route.result()).misfits(answer))
           .as("%s: %s", route.path(), answer)
           .isEmpty();
     }
 
     JsonNode first =
-        Cbor.json().readTree(api.apply("/volumes/seen/points?after=-1&limit=1")).get(0);
+        Cbor.jsonMapper().readTree(api.apply("/volumes/seen/points?after=-1&limit=1")).get(0);
     String at = first.path("time").asText();
-    JsonNode chosen = Cbor.json().readTree(api.apply("/volumes/seen/point?at=" + at));
+    JsonNode chosen = Cbor.jsonMapper().readTree(api.apply("/volumes/seen/point?at=" + at));
     JsonNode restored =
-        group.succeed(
+        group.runChecked(
             "restore",
             "seen",
             "--at",
@@ -262,7 +264,7 @@ class ServingCommandsIT {
 
   private String refusal(String volume, String size) {
     LiveGroup.Ran refused = group.backstay("volume", "resize", volume, "--size", size);
-    assertThat(refused.exit()).isEqualTo(4);
+    assertThat(refused.exitCode()).isEqualTo(4);
     return refused.error().path("code").asText();
   }
 
@@ -294,7 +296,7 @@ class ServingCommandsIT {
     }
     assertThat(resize("vol2", "48M").path("formerBytes").asLong()).isEqualTo(48 * MIB);
     assertThat(refusal("vol2", "32M")).isEqualTo("would-shrink");
-    assertThat(group.backstay("volume", "resize", "vol2", "--size", "50000000").exit())
+    assertThat(group.backstay("volume", "resize", "vol2", "--size", "50000000").exitCode())
         .isEqualTo(2);
   }
 
@@ -324,7 +326,7 @@ class ServingCommandsIT {
               List.of("volume", "stop", "used"),
               List.of("server", "restart", "s0"))) {
         LiveGroup.Ran ran = group.backstay(line.toArray(String[]::new));
-        assertThat(ran.exit()).as("%s", line).isEqualTo(7);
+        assertThat(ran.exitCode()).as("%s", line).isEqualTo(7);
         assertThat(ran.error().path("found").asText())
             .contains("used is in use by java (pid " + ProcessHandle.current().pid());
       }
@@ -365,19 +367,19 @@ class ServingCommandsIT {
   @Tag("system")
   void aWaitingRecoveryCanBeRejectedOrApproved() throws Exception {
     add("asking", "--size", "8M");
-    group.succeed("backup", "asking");
+    group.runChecked("backup", "asking");
     Files.delete(group.directory().resolve("servers/s0/storage/volumes/asking/data"));
-    group.succeed("server", "restart", "s0", "--yes");
+    group.runChecked("server", "restart", "s0", "--yes");
 
     String id = startWaitingRecovery("asking");
     group.backstay("run", "reject", id).fitting("run-answer");
-    assertThat(group.backstay("run", "wait", id).exit()).isNotZero();
-    assertThat(group.backstay("run", "reject", id).exit()).as("nothing waits").isEqualTo(6);
+    assertThat(group.backstay("run", "wait", id).exitCode()).isNotZero();
+    assertThat(group.backstay("run", "reject", id).exitCode()).as("nothing waits").isEqualTo(6);
 
     id = startWaitingRecovery("asking");
-    assertThat(group.backstay("run", "approve", id).exit()).as("not confirmed").isEqualTo(12);
+    assertThat(group.backstay("run", "approve", id).exitCode()).as("not confirmed").isEqualTo(12);
     group.backstay("run", "approve", id, "--yes").fitting("run-answer");
-    group.succeed("run", "wait", id);
+    group.runChecked("run", "wait", id);
     assertThat(volume("asking").path("nbdUri").asText()).startsWith("nbd+unix:");
   }
 
@@ -386,12 +388,12 @@ class ServingCommandsIT {
         "no earlier recovery is open",
         () ->
             !group
-                .succeed("run", "list", "--open")
+                .runChecked("run", "list", "--open")
                 .findValuesAsText("type")
                 .contains("RecoverGroup"));
     group.backstay("recover", "run", volume, "--detach");
     String[] list = {"run", "list", "--waiting", "--volume", volume};
-    Await.until("the recovery asks", () -> !group.succeed(list).isEmpty());
+    Await.until("the recovery asks", () -> !group.runChecked(list).isEmpty());
     return group.backstay(list).fitting("run-list-waiting").at("/0/id").asText();
   }
 
@@ -408,7 +410,7 @@ class ServingCommandsIT {
     }
     group.backstay("volume", "delete", "vol13", "--delete-data", "--yes").fitting("volume-delete");
     JsonNode back = group.backstay("volume", "undelete", "vol13").fitting("volume-undelete");
-    assertThat(back.has("trouble")).as("%s", back).isFalse();
+    assertThat(back.has("error")).as("%s", back).isFalse();
     try (RawClient client = connect("vol13")) {
       assertThat(client.read(MIB, written.length)).isEqualTo(written);
     }

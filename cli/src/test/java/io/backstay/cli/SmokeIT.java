@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.harness.TemporalTestServer;
-import io.backstay.cli.harness.WrittenVolume;
+import io.backstay.cli.harness.WorkloadVolume;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.model.Role;
 import io.backstay.twin.Await;
@@ -38,7 +38,7 @@ class SmokeIT {
   @TempDir static Path directory;
   private TemporalTestServer temporal;
   @AutoClose private LiveGroup group;
-  @AutoClose private WrittenVolume logged;
+  @AutoClose private WorkloadVolume logged;
 
   private final Random random = new Random(1);
   private Path disk;
@@ -49,7 +49,7 @@ class SmokeIT {
     group = new LiveGroup(directory.resolve("group"));
     temporal =
         TemporalTestServer.createGroup(
-            group.layout(), GroupOptions.DEFAULT.with(Role.ARCHIVE, 2), group.time());
+            group.layout(), GroupOptions.DEFAULT.with(Role.ARCHIVE, 2), group.env());
     group.up();
     disk = Files.write(directory.resolve("disk.img"), randomBytes(SIZE_BYTES));
   }
@@ -62,7 +62,7 @@ class SmokeIT {
   @Test
   @Order(1)
   void aFullBackupResumesAfterItsArchiveIsKilled() throws Exception {
-    group.succeed(
+    group.runChecked(
         "volume",
         "add",
         "plain",
@@ -72,7 +72,7 @@ class SmokeIT {
         disk.toString(),
         "--archive",
         "a0");
-    group.succeed("backup", "full", "plain", "--rate-limit", "4MiB/s", "--detach");
+    group.runChecked("backup", "full", "plain", "--rate-limit", "4MiB/s", "--detach");
     Await.until("some data is durable", () -> backupRun().at("/progress/bytesDone").asLong() > 0);
     group.kill("a0");
     assertThat(backupRun().hasNonNull("ended")).as("ended before the kill").isFalse();
@@ -100,7 +100,7 @@ class SmokeIT {
   @Test
   @Order(3)
   void aReplicaRestoresTheSameBytes() throws Exception {
-    group.succeed("replicate", "plain", "--to", "a1");
+    group.runChecked("replicate", "plain", "--to", "a1");
 
     assertThat(Files.mismatch(disk, restore("plain", "--archive", "a1"))).isEqualTo(-1);
   }
@@ -108,17 +108,17 @@ class SmokeIT {
   @Test
   @Order(4)
   void continuousBackupRestoresAMomentBeforeLaterWrites() throws Exception {
-    logged = new WrittenVolume(group, "logged", SIZE_BYTES, random);
-    logged.add("--size", Integer.toString(SIZE_BYTES), "--archive", "a0,a1");
-    group.succeed("backup", "full", "logged");
+    logged = new WorkloadVolume(group, "logged", SIZE_BYTES, random);
+    logged.addToGroup("--size", Integer.toString(SIZE_BYTES), "--archive", "a0,a1");
+    group.runChecked("backup", "full", "logged");
     writeAndSnapshot();
-    Instant moment = group.time().now();
+    Instant moment = group.env().now();
     writeAndSnapshot();
 
     byte[] image = Files.readAllBytes(restore("logged", "--at", moment.toString()));
 
-    assertThat(logged.writer().difference(moment, new ByteArrayInputStream(image))).isEmpty();
-    assertThat(logged.writer().difference(new ByteArrayInputStream(image))).isPresent();
+    assertThat(logged.writer().findDifference(moment, new ByteArrayInputStream(image))).isEmpty();
+    assertThat(logged.writer().findDifference(new ByteArrayInputStream(image))).isPresent();
   }
 
   @Test
@@ -128,28 +128,28 @@ class SmokeIT {
     group.loseServer("a0");
     group.awaitFindings("a lost archive", kinds -> kinds.contains("archive-lost"));
 
-    group.succeed("recover", "run", "--yes");
+    group.runChecked("recover", "run", "--yes");
 
     group.awaitHealthy();
     assertThat(Files.mismatch(disk, restore("plain", "--archive", "a0"))).isEqualTo(-1);
     long gid = writeAndSnapshot();
     logged.awaitPoint("a0", gid);
-    logged.compare("a0", gid);
+    logged.restoreAndCompare("a0", gid);
   }
 
   private long writeAndSnapshot() throws Exception {
     logged.writer().client().start();
-    logged.writer().client().awaitMore(50);
+    logged.writer().client().awaitMoreWrites(50);
     return logged.pauseAndSnapshot();
   }
 
   private JsonNode backupRun() {
-    return group.succeed("run", "show", "full-backup/plain");
+    return group.runChecked("run", "show", "full-backup/plain");
   }
 
   private Path restore(String volume, String option, String value) {
     Path target = directory.resolve("restored-" + restores++);
-    group.succeed("restore", volume, option, value, "--to", target.toString());
+    group.runChecked("restore", volume, option, value, "--to", target.toString());
     return target;
   }
 

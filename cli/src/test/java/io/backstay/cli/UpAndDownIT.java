@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.FixedTime;
@@ -61,7 +61,7 @@ class UpAndDownIT {
   @Order(1)
   @Tag("kill")
   void aLauncherKilledDuringUpDoesNotBlockTheNextUp() throws Exception {
-    List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
     command.addAll(List.of("up", "--gateways", "0", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
     Process up =
@@ -84,7 +84,7 @@ class UpAndDownIT {
   @Order(1)
   @Tag("kill")
   void upRefusesWithoutATemporalServerAndSaysWhatToDo() throws Exception {
-    List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
     command.addAll(List.of("up", "-o", "json", "--dir", directory.resolve("none").toString()));
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().put("BACKSTAY_TEMPORAL", directory.resolve("no-such").toString());
@@ -165,7 +165,7 @@ class UpAndDownIT {
     Await.until("nobody believes s0", () -> state("s0").equals("UNKNOWN"));
 
     group.kill("supervisor");
-    List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
     command.addAll(List.of("server", "supervise", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
     new ProcessBuilder(command)
@@ -193,11 +193,11 @@ class UpAndDownIT {
     Files.move(kept, aside);
 
     LiveGroup.Ran up = group.backstay("up");
-    assertThat(up.exit()).as("rule K1: %s", up.err()).isNotZero();
+    assertThat(up.exitCode()).as("rule K1: %s", up.err()).isNotZero();
     assertThat(up.error().path("message").asText()).contains("catalog", "is missing");
     assertThat(up.error().path("next").asText()).contains("backstay up --replace c0");
     assertThat(kept).doesNotExist();
-    assertThat(group.group().lives(GroupFile.read(group.layout()))).isFalse();
+    assertThat(group.group().isRunning(GroupFile.read(group.layout()))).isFalse();
 
     Files.move(aside, kept);
     group.up();
@@ -206,11 +206,11 @@ class UpAndDownIT {
 
   /** Backdates the files, as if nothing had been renewed for a year. */
   private void expire(String name, Role role) throws Exception {
-    Layout layout = group.layout();
+    GroupLayout layout = group.layout();
     Instant longAgo = Instant.now().minus(Duration.ofDays(366));
     CertificateAuthority.open(
-            layout.authority(), group.status().path("group").asText(), new FixedTime(longAgo))
-        .issue(name, role, layout.certificates());
+            layout.caDirectory(), group.status().path("group").asText(), new FixedTime(longAgo))
+        .issue(name, role, layout.certificatesDirectory());
   }
 
   private String state(String server) {
@@ -266,7 +266,9 @@ class UpAndDownIT {
 
     group.kill("p1");
     Await.until("p1 is back", () -> state("p1").equals("UP"));
-    assertThat(group.backstay("up", "--proxies", "1").exit()).as("it takes none away").isEqualTo(4);
+    assertThat(group.backstay("up", "--proxies", "1").exitCode())
+        .as("it takes none away")
+        .isEqualTo(4);
   }
 
   @Test
@@ -280,8 +282,8 @@ class UpAndDownIT {
     JsonNode down = group.status();
     assertThat(LiveGroup.names())
         .allSatisfy(name -> assertThat(LiveGroup.state(down, name)).as(name).isEqualTo("DOWN"));
-    assertThat(group.backstay("status").exit()).isEqualTo(8);
-    assertThat(group.backstay("run", "list").exit()).as("not 'no runs'").isEqualTo(8);
+    assertThat(group.backstay("status").exitCode()).isEqualTo(8);
+    assertThat(group.backstay("run", "list").exitCode()).as("not 'no runs'").isEqualTo(8);
     assertThat(group.backstay("down").fitting("down").path("stillRunning"))
         .as("down again is no error")
         .isEmpty();

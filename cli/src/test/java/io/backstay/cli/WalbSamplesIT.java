@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -136,8 +136,8 @@ class WalbSamplesIT {
   private static JsonNode json(String... arguments) throws IOException {
     String[] line =
         Stream.concat(Stream.of("-o", "json"), Stream.of(arguments)).toArray(String[]::new);
-    Answer ran = CommandLines.run(Path.of("nowhere"), line);
-    assertThat(ran.exit()).as(ran.err()).isZero();
-    return Cbor.json().readTree(ran.out());
+    CliResult ran = CommandLines.run(Path.of("nowhere"), line);
+    assertThat(ran.exitCode()).as(ran.err()).isZero();
+    return Cbor.jsonMapper().readTree(ran.out());
   }
 }

@@ -237,7 +237,7 @@ class WdiffCommandsTest extends OfflineCommands {
           WlogWriter.begin(
               file, new WlogHeader(512, salt, new SessionUuid(1, 2), 0, OptionalLong.empty()));
       for (int i = 0; i < packs; i++) {
-        PackBuilder pack = new PackBuilder(512, writer.lsid());
+        PackBuilder pack = new PackBuilder(512, writer.nextLsid());
         ByteBuffer data = ByteBuffer.allocate(15 * 65536);
         for (int record = 0; record < 15; record++) {
           int at = 512 * random.nextInt(image.length / 512 - 127);
@@ -250,10 +250,10 @@ class WdiffCommandsTest extends OfflineCommands {
           data.put(write);
         }
         PackHeader header = pack.build();
-        writer.pack(header);
-        writer.data(data.flip());
+        writer.writePackHeader(header);
+        writer.writeData(data.flip());
       }
-      writer.end();
+      writer.finish();
     }
   }
 

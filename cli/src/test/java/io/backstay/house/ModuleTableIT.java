@@ -6,8 +6,8 @@ import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.wire.Servers;
-import io.backstay.worker.Runs;
+import io.backstay.wire.ServerRpc;
+import io.backstay.worker.TemporalRunClient;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -105,7 +105,7 @@ class ModuleTableIT {
   @Test
   void commandsDoNotTalkToServersOrTemporalThemselves() {
     assertThat(
-            usersOf(Servers.class, Runs.class)
+            usersOf(ServerRpc.class, TemporalRunClient.class)
                 .filter(
                     name -> !name.matches("io.backstay.cli.(Backstay|(process|training)[.].*)")))
         .containsOnly(

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Time, random numbers and threads come from {@code io.backstay.seam.Time}. Otherwise, a simulation
+ * Time, random numbers and threads come from {@code io.backstay.seam.Env}. Otherwise, a simulation
  * could not be repeated with the same seed. Exceptions are listed with their reasons in
  * seam-exceptions.txt.
  */

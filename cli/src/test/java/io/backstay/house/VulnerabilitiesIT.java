@@ -46,7 +46,7 @@ class VulnerabilitiesIT {
     for (String file : data.split(",")) {
       try (ZipFile records = new ZipFile(Path.of(file).toFile())) {
         for (ZipEntry entry : Collections.list(records.entries()))
-          found.addAll(of(Cbor.json().readTree(records.getInputStream(entry)), shipped));
+          found.addAll(of(Cbor.jsonMapper().readTree(records.getInputStream(entry)), shipped));
       }
     }
     assertThat(found).isEmpty();
@@ -54,7 +54,7 @@ class VulnerabilitiesIT {
 
   @Test
   void aRecordAppliesOnlyToItsVersions() throws IOException {
-    JsonNode record = Cbor.json().readTree(RECORD);
+    JsonNode record = Cbor.jsonMapper().readTree(RECORD);
     for (String version : List.of("0.9.Final", "1.2", "1.9", "1.10.2", "2.0", "2.4"))
       assertThat(of(record, Map.of("org.example:lib", version))).as(version).hasSize(1);
     for (String version : List.of("1.1", "1.10.3", "1.11", "2.4.1", "3"))

@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.Site;
-import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeDiagnosis;
-import io.backstay.model.Heal;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.HealRequest;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -121,8 +121,8 @@ class DamagedFilesIT {
     try {
       failing.group.archive.start(operation, 0, new Work.Verify(gid, 0));
       failing.group.archive.await(operation);
-    } catch (RefusedException e) {
-      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    } catch (BackstayException e) {
+      assertThat(e.error().code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     }
   }
 
@@ -188,11 +188,11 @@ class DamagedFilesIT {
       TwinGroup.Server storage = failing.group.storage;
       failing.change();
       storage.disk.devices().delete(FailingGroup.DEVICE);
-      assertThat(new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN).said())
+      assertThat(new VolumeDiagnosis(failing.evidence(), RemedyContext.UNKNOWN).reportedProblems())
           .extracting(Problem::kind)
           .containsExactly(Problem.Kind.FILE_DELETED);
-      storage.service.answer(operator, new Command.StopVolume("vol0"));
-      storage.service.answer(operator, new Command.StartVolume("vol0"));
+      storage.service.handle(operator, new Command.StopVolume("vol0"));
+      storage.service.handle(operator, new Command.StartVolume("vol0"));
       storage.die();
       for (String name : List.of("metadata", "metadata-copy"))
         storage.disk.directory(VOLUME).delete(name);
@@ -212,53 +212,55 @@ class DamagedFilesIT {
   static List<String> recover(FailingGroup failing) throws Exception {
     List<String> taken = new ArrayList<>();
     while (true) {
-      VolumeDiagnosis diagnosis = new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN);
-      List<Problem> problems = new ArrayList<>(diagnosis.copies());
-      problems.addAll(diagnosis.said());
+      VolumeDiagnosis diagnosis = new VolumeDiagnosis(failing.evidence(), RemedyContext.UNKNOWN);
+      List<Problem> problems = new ArrayList<>(diagnosis.copyProblems());
+      problems.addAll(diagnosis.reportedProblems());
       if (problems.isEmpty()) return taken;
       Problem first = problems.getFirst();
       assertThat(taken).as("still: %s", problems).hasSizeLessThan(STEPS_MAX);
       assertThat(first.remedy().needsApproval()).as("%s", first).isFalse();
-      for (Step step : first.remedy().steps()) {
+      for (RemedyStep step : first.remedy().steps()) {
         taken.add(step.toString());
         take(failing, step);
       }
     }
   }
 
-  private static void take(FailingGroup failing, Step step) throws Exception {
+  private static void take(FailingGroup failing, RemedyStep step) throws Exception {
     switch (step) {
-      case Step.Run(ReplicateWorkflow.Input run) -> {
-        if (FailingGroup.facts(failing.server(run.to())).isEmpty())
+      case RemedyStep.StartWorkflow(ReplicateWorkflow.Input run) -> {
+        if (FailingGroup.info(failing.server(run.to())).isEmpty())
           failing.add(failing.server(run.to()));
         String from = run.archive() == null ? "a0" : run.archive();
         failing.done(
             failing.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
       }
-      case Step.Run(io.backstay.workflow.recovery.HealWorkflow.Input run) ->
+      case RemedyStep.StartWorkflow(io.backstay.workflow.recovery.HealWorkflow.Input run) ->
           failing.done(
-              failing.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
-      case Step.Run(HashBackupWorkflow.Input run) -> {
+              failing.server(run.archive()),
+              new HealRequest(run.archive().equals("a0") ? "a1" : "a0"));
+      case RemedyStep.StartWorkflow(HashBackupWorkflow.Input run) -> {
         TwinGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
         var work = new Work.HashBackup(to.self.name(), to.address, 0);
         var sent =
             (WorkResult.BackedUp) failing.done(failing.group.storage, work).result().orElseThrow();
         // As the workflow does, wait for the log that makes the point restorable.
         LoggedSource.await(() ->
-            FailingGroup.facts(to)
-                .flatMap(Reply.VolumeFacts::newest)
+            FailingGroup.info(to)
+                .flatMap(Reply.VolumeInfo::newestPoint)
                 .filter(point -> point.gid() >= sent.gid())
                 .isPresent());
       }
-      case Step.Run(FullBackupWorkflow.Input run) -> {
+      case RemedyStep.StartWorkflow(FullBackupWorkflow.Input run) -> {
         failing.backUp(run.archive() == null ? "a0" : run.archive());
         // The image becomes a point when its log has arrived.
         LoggedSource.await(() -> !failing.group.points().isEmpty());
       }
-      case Step.Run(AddVolumeWorkflow.Input _) -> failing.add(failing.group.storage);
-      case Step.Kick kick -> {
+      case RemedyStep.StartWorkflow(AddVolumeWorkflow.Input _) ->
+          failing.add(failing.group.storage);
+      case RemedyStep.Kick kick -> {
         for (TwinGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
-          proxy.service.answer(TwinGroup.WORKER, new Command.Kick(kick.volume()));
+          proxy.service.handle(TwinGroup.WORKER, new Command.Kick(kick.volume()));
         LoggedSource.await(() -> !failing.isUnderWay());
       }
       default -> throw new AssertionError("not expected: " + step);

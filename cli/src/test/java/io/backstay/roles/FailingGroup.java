@@ -3,15 +3,15 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.diagnosis.Condition;
-import io.backstay.diagnosis.Evidence;
+import io.backstay.diagnosis.CopyCondition;
+import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
+import io.backstay.seam.Env;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
@@ -41,11 +41,11 @@ final class FailingGroup implements AutoCloseable {
 
   final TwinGroup group;
   final LoggedSource source;
-  private final Time clock;
-  private ProtectionRecord record;
+  private final Env clock;
+  private VolumeRecord record;
   private int runs = 100;
 
-  private FailingGroup(Time clock) {
+  private FailingGroup(Env clock) {
     this.clock = clock;
     this.group = new TwinGroup(clock);
     this.source = new LoggedSource(group, BYTES);
@@ -65,7 +65,7 @@ final class FailingGroup implements AutoCloseable {
     group.storage.disk.devices().create(DEVICE, BYTES).close();
     for (TwinGroup.Server server : made.servers().values()) server.start();
     made.record =
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -75,8 +75,8 @@ final class FailingGroup implements AutoCloseable {
             .archives(archives)
             .primary("a0")
             .log(Optional.of(Brief.logPlan(group.ownPlace().log(), LOG_BYTES, MIB)))
-            .shipping(Optional.of(Shipping.by(List.of("p0", "p1"))))
-            .source(SourceIdentity.at(group.storage.disk.devices(), DEVICE))
+            .shipping(Optional.of(ShippingSettings.defaults(List.of("p0", "p1"))))
+            .source(SourceIdentity.read(group.storage.disk.devices(), DEVICE))
             .build();
     for (String archive : archives) made.add(made.server(archive));
     made.add(group.storage);
@@ -145,22 +145,22 @@ final class FailingGroup implements AutoCloseable {
   void awaitDelivery(Collection<String> archives) throws Exception {
     for (String archive : archives)
       LoggedSource.await(() ->
-          facts(server(archive))
-              .flatMap(Reply.VolumeFacts::chain)
-              .flatMap(Reply.ChainFacts::latestGid)
+          info(server(archive))
+              .flatMap(Reply.VolumeInfo::chain)
+              .flatMap(Reply.ChainInfo::latestGid)
               .filter(gid -> gid >= source.newest())
               .isPresent());
   }
 
-  static Optional<Reply.VolumeFacts> facts(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  static Optional<Reply.VolumeInfo> info(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).find("vol0");
   }
 
   /** Whether a proxy has diffs that an archive does not have yet. */
   boolean isUnderWay() throws Exception {
     for (TwinGroup.Server proxy : List.of(group.proxy, group.otherProxy))
-      if (facts(proxy).flatMap(Reply.VolumeFacts::spool).filter(it -> it.diffs() > 0).isPresent())
+      if (info(proxy).flatMap(Reply.VolumeInfo::spool).filter(it -> it.diffs() > 0).isPresent())
         return true;
     return false;
   }
@@ -172,20 +172,21 @@ final class FailingGroup implements AutoCloseable {
   }
 
   /** The evidence that {@code doctor} would see some time later. */
-  Evidence evidence() throws Exception {
+  VolumeEvidence evidence() throws Exception {
     Map<String, Reply.Volumes> heard = new HashMap<>();
     for (TwinGroup.Server server : servers().values())
       if (server.service != null)
         heard.put(
             server.self.name(),
-            (Reply.Volumes) server.service.answer(TwinGroup.WORKER, new Command.ListVolumes()));
-    return new Evidence("c0", Condition.FINE, record, heard, Map.of(), clock.now().plus(LATER))
-        .complete(this::ask);
+            (Reply.Volumes) server.service.handle(TwinGroup.WORKER, new Command.ListVolumes()));
+    return new VolumeEvidence(
+            "c0", CopyCondition.HEALTHY, record, heard, Map.of(), clock.now().plus(LATER))
+        .withDeviceInfo(this::ask);
   }
 
   private <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected) {
     try {
-      return Optional.of(expected.cast(group.storage.service.answer(TwinGroup.WORKER, command)));
+      return Optional.of(expected.cast(group.storage.service.handle(TwinGroup.WORKER, command)));
     } catch (Exception e) {
       throw new AssertionError("%s was asked %s".formatted(server, command), e);
     }

@@ -2,9 +2,9 @@ package io.backstay.roles;
 
 import static io.backstay.roles.TwinGroup.MIB;
 
-import io.backstay.diagnosis.Condition;
-import io.backstay.diagnosis.Copy;
-import io.backstay.diagnosis.Copy.Kind;
+import io.backstay.diagnosis.CopyCondition;
+import io.backstay.diagnosis.VolumeCopy;
+import io.backstay.diagnosis.VolumeCopy.Kind;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import java.nio.charset.StandardCharsets;
@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
  */
 enum GroupFailure {
   /** The proxies have lost diffs that the archive did not have yet. */
-  ARCHIVE_LACKS_CHANGES(Kind.ARCHIVE, Condition.DAMAGED) {
+  ARCHIVE_LACKS_CHANGES(Kind.ARCHIVE, CopyCondition.DAMAGED) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       missChanges(failing, server, truth);
@@ -31,12 +31,12 @@ enum GroupFailure {
     }
   },
   /** An unreachable proxy has changes that an archive lacks; another proxy has taken over. */
-  PROXY_AWAY_WITH_CHANGES(Kind.SPOOL, Condition.AWAY) {
+  PROXY_UNREACHABLE_WITH_CHANGES(Kind.SPOOL, CopyCondition.UNREACHABLE) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       missChanges(failing, "a1", truth);
       failing.server(server).die();
-      truth.away.add(server);
+      truth.unreachable.add(server);
       truth.holding.add(server);
       truth.archives.merge(
           "a1", Truth.Has.SOME, (one, other) -> one.compareTo(other) < 0 ? one : other);
@@ -44,19 +44,19 @@ enum GroupFailure {
       failing.change();
     }
   },
-  LOG_FULL(Kind.LOG, Condition.DAMAGED) {
+  LOG_FULL(Kind.LOG, CopyCondition.DAMAGED) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.away.contains(proxy)) failing.server(proxy).die();
-      while (failing.source.logFacts().givenUp().isEmpty()) failing.source.putRandom(0, MIB);
+        if (!truth.unreachable.contains(proxy)) failing.server(proxy).die();
+      while (failing.source.logInfo().discarded().isEmpty()) failing.source.putRandom(0, MIB);
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.away.contains(proxy)) failing.server(proxy).start();
+        if (!truth.unreachable.contains(proxy)) failing.server(proxy).start();
       truth.isLogWhole = false;
     }
   },
   /** The storage's disk was rolled back to an older copy, such as a VM snapshot. */
-  STORAGE_OUTDATED(Kind.SOURCE, Condition.OLD) {
+  STORAGE_OUTDATED(Kind.SOURCE, CopyCondition.OUTDATED) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.group.storage.die();
@@ -76,7 +76,7 @@ enum GroupFailure {
       truth.isLogWhole = false;
     }
   },
-  STORAGE_LOST_TAIL(Kind.LOG, Condition.OLD) {
+  STORAGE_LOST_TAIL(Kind.LOG, CopyCondition.OUTDATED) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.source.write(1);
@@ -89,7 +89,7 @@ enum GroupFailure {
       truth.isTailThere = false;
     }
   },
-  STORAGE_LOST_METADATA(Kind.LOG, Condition.LOST) {
+  STORAGE_LOST_METADATA(Kind.LOG, CopyCondition.LOST) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.group.storage.die();
@@ -97,7 +97,7 @@ enum GroupFailure {
       failing.group.storage.start();
     }
   },
-  DATA_GONE(Kind.SOURCE, Condition.LOST) {
+  DATA_GONE(Kind.SOURCE, CopyCondition.LOST) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.group.storage.die();
@@ -106,7 +106,7 @@ enum GroupFailure {
       truth.isDataThere = false;
     }
   },
-  DATA_BLANK(Kind.SOURCE, Condition.LOST) {
+  DATA_BLANK(Kind.SOURCE, CopyCondition.LOST) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.group.storage.die();
@@ -116,13 +116,13 @@ enum GroupFailure {
       truth.isDataThere = false;
     }
   },
-  STORAGE_UNREACHABLE(Kind.SOURCE, Condition.AWAY) {
+  STORAGE_UNREACHABLE(Kind.SOURCE, CopyCondition.UNREACHABLE) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
-      away(failing, server, truth);
+      unreachable(failing, server, truth);
     }
   },
-  ARCHIVE_LOST(Kind.ARCHIVE, Condition.LOST) {
+  ARCHIVE_LOST(Kind.ARCHIVE, CopyCondition.LOST) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.lose(failing.server(server));
@@ -130,7 +130,7 @@ enum GroupFailure {
     }
   },
   /** The archive knows the volume, but its first backup was interrupted. */
-  ARCHIVE_HALF_WAY(Kind.ARCHIVE, Condition.HALF_WAY) {
+  ARCHIVE_INCOMPLETE(Kind.ARCHIVE, CopyCondition.INCOMPLETE) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.lose(failing.server(server));
@@ -138,20 +138,20 @@ enum GroupFailure {
       truth.archives.put(server, Truth.Has.NOTHING);
     }
   },
-  ARCHIVE_UNREACHABLE(Kind.ARCHIVE, Condition.AWAY) {
+  ARCHIVE_UNREACHABLE(Kind.ARCHIVE, CopyCondition.UNREACHABLE) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
-      away(failing, server, truth);
+      unreachable(failing, server, truth);
     }
   },
-  PROXY_UNREACHABLE(Kind.SPOOL, Condition.AWAY) {
+  PROXY_UNREACHABLE(Kind.SPOOL, CopyCondition.UNREACHABLE) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) {
-      away(failing, server, truth);
+      unreachable(failing, server, truth);
     }
   },
   /** The archives have all diffs of the lost proxy. */
-  PROXY_LOST(Kind.SPOOL, Condition.FINE) {
+  PROXY_LOST(Kind.SPOOL, CopyCondition.HEALTHY) {
     @Override
     void make(FailingGroup failing, String server, Truth truth) throws Exception {
       failing.lose(failing.server(server));
@@ -159,27 +159,27 @@ enum GroupFailure {
   };
 
   final Kind kind;
-  final Condition condition;
+  final CopyCondition condition;
 
-  GroupFailure(Kind kind, Condition condition) {
+  GroupFailure(Kind kind, CopyCondition condition) {
     this.kind = kind;
     this.condition = condition;
   }
 
   abstract void make(FailingGroup failing, String server, Truth truth) throws Exception;
 
-  Copy copy(String server) {
-    return new Copy(kind, server);
+  VolumeCopy copy(String server) {
+    return new VolumeCopy(kind, server);
   }
 
   /** For example "archive-unreachable". */
-  String word() {
+  String externalName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  private static void away(FailingGroup failing, String server, Truth truth) {
+  private static void unreachable(FailingGroup failing, String server, Truth truth) {
     failing.server(server).die();
-    truth.away.add(server);
+    truth.unreachable.add(server);
   }
 
   /** The archive is down while the volume is written; a proxy keeps the changes for it. */

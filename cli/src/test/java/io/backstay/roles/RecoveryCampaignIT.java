@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import io.backstay.diagnosis.Choice;
-import io.backstay.diagnosis.Condition;
-import io.backstay.diagnosis.Conditions;
-import io.backstay.diagnosis.Copy;
-import io.backstay.diagnosis.Copy.Kind;
-import io.backstay.diagnosis.Examination;
-import io.backstay.diagnosis.Ways;
+import io.backstay.diagnosis.CopyCondition;
+import io.backstay.diagnosis.CopyConditions;
+import io.backstay.diagnosis.CopyExaminer;
+import io.backstay.diagnosis.RemedyChoice;
+import io.backstay.diagnosis.RemedySelector;
+import io.backstay.diagnosis.VolumeCopy;
+import io.backstay.diagnosis.VolumeCopy.Kind;
 import io.backstay.twin.Sample;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ class RecoveryCampaignIT {
   private static final int FAILURES_MAX = 3;
   private static final int AT_ONCE = 4;
   private static final Duration RUN_MAX = Duration.ofSeconds(60);
-  private static final long LOOK_NANOS = 5_000_000;
+  private static final long POLL_NANOS = 5_000_000;
   private static final long FOUND_WITHIN_NANOS = 20_000_000_000L;
 
   /** A failure of one server. */
@@ -49,7 +49,7 @@ class RecoveryCampaignIT {
       return server.equals(other.server);
     }
 
-    Copy copy() {
+    VolumeCopy copy() {
       return failure.copy(server);
     }
   }
@@ -101,52 +101,54 @@ class RecoveryCampaignIT {
       Truth truth = new Truth();
       for (Made one : made) one.failure.make(group, one.server, truth);
       long until = System.nanoTime() + FOUND_WITHIN_NANOS;
-      Examination.Result result = Examination.of(group.evidence());
-      Map<Copy, Choice> choices = choices(result.conditions(), truth);
+      CopyExaminer.Result result = CopyExaminer.examine(group.evidence());
+      Map<VolumeCopy, RemedyChoice> choices = choices(result.conditions(), truth);
       while (!isFound(made, result.conditions(), truth)) {
         assertThat(System.nanoTime()).as("found %s", result.reasons()).isLessThan(until);
-        LockSupport.parkNanos(LOOK_NANOS);
-        result = Examination.of(group.evidence());
+        LockSupport.parkNanos(POLL_NANOS);
+        result = CopyExaminer.examine(group.evidence());
         choices = choices(result.conditions(), truth);
       }
-      for (Made one : made) note(one, result.conditions().of(one.copy()), choices.get(one.copy()));
+      for (Made one : made)
+        note(one, result.conditions().conditionOf(one.copy()), choices.get(one.copy()));
     }
   }
 
-  private static boolean isFound(List<Made> made, Conditions all, Truth truth) {
+  private static boolean isFound(List<Made> made, CopyConditions all, Truth truth) {
     // Only later changes show that earlier ones are missing.
     boolean isLogSent =
         truth.isProxyThere() && made.stream().noneMatch(one -> one.server.equals("s0"));
-    return made.stream().allMatch(one -> isFound(one, all.of(one.copy()), isLogSent, truth));
+    return made.stream()
+        .allMatch(one -> isFound(one, all.conditionOf(one.copy()), isLogSent, truth));
   }
 
-  private static boolean isFound(Made made, Condition found, boolean isLogSent, Truth truth) {
+  private static boolean isFound(Made made, CopyCondition found, boolean isLogSent, Truth truth) {
     if (found == made.failure.condition) return true;
     return switch (made.failure) {
-      case ARCHIVE_LACKS_CHANGES -> found == Condition.OLD || !isLogSent;
+      case ARCHIVE_LACKS_CHANGES -> found == CopyCondition.OUTDATED || !isLogSent;
       // Only other servers can detect this.
-      case STORAGE_OUTDATED -> found == Condition.FINE && !truth.isNewerKnown();
+      case STORAGE_OUTDATED -> found == CopyCondition.HEALTHY && !truth.isNewerKnown();
       default -> false;
     };
   }
 
-  private void note(Made one, Condition found, Choice choice) {
+  private void note(Made one, CopyCondition found, RemedyChoice choice) {
     String line =
         "%-24s %-8s %-9s %s"
             .formatted(
-                one.failure.word(),
+                one.failure.externalName(),
                 one.copy().kind().name().toLowerCase(Locale.ROOT),
-                found.word(),
-                choice == null ? "" : choice.way().word());
+                found.externalName(),
+                choice == null ? "" : choice.kind().externalName());
     table.merge(line, 1, Integer::sum);
   }
 
-  private static Map<Copy, Choice> choices(Conditions all, Truth truth) {
-    Map<Copy, Choice> choices = new TreeMap<>();
+  private static Map<VolumeCopy, RemedyChoice> choices(CopyConditions all, Truth truth) {
+    Map<VolumeCopy, RemedyChoice> choices = new TreeMap<>();
     all.copies()
         .forEach((copy, condition) -> {
-          if (condition == Condition.FINE || copy.kind() == Kind.RECORD) return;
-          Choice choice = Ways.choose(all, copy);
+          if (condition == CopyCondition.HEALTHY || copy.kind() == Kind.RECORD) return;
+          RemedyChoice choice = RemedySelector.choose(all, copy);
           assertThat(truth.wrong(all, copy, choice)).as("found %s", all).isEmpty();
           choices.put(copy, choice);
         });

@@ -1,9 +1,9 @@
 package io.backstay.roles;
 
-import io.backstay.diagnosis.Choice;
-import io.backstay.diagnosis.Conditions;
-import io.backstay.diagnosis.Copy;
-import io.backstay.diagnosis.Copy.Kind;
+import io.backstay.diagnosis.CopyConditions;
+import io.backstay.diagnosis.RemedyChoice;
+import io.backstay.diagnosis.VolumeCopy;
+import io.backstay.diagnosis.VolumeCopy.Kind;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +22,7 @@ final class Truth {
   }
 
   final Map<String, Has> archives = new TreeMap<>(Map.of("a0", Has.ALL, "a1", Has.ALL));
-  final Set<String> away = new HashSet<>();
+  final Set<String> unreachable = new HashSet<>();
 
   /** Proxies with changes that an archive lacks. */
   final Set<String> holding = new HashSet<>();
@@ -43,7 +43,7 @@ final class Truth {
   }
 
   private boolean isAnswering(String server) {
-    return !away.contains(server);
+    return !unreachable.contains(server);
   }
 
   /** The best state among the other archives that are reachable, or among those that are not. */
@@ -56,20 +56,20 @@ final class Truth {
   }
 
   private boolean isHeldByWhoIsAway() {
-    return holding.stream().anyMatch(away::contains);
+    return holding.stream().anyMatch(unreachable::contains);
   }
 
   /**
    * @return reason why the remedy is wrong, if it is
    */
-  Optional<String> wrong(Conditions conditions, Copy finding, Choice choice) {
+  Optional<String> wrong(CopyConditions conditions, VolumeCopy finding, RemedyChoice choice) {
     String server = finding.server();
     boolean isArchive = finding.kind() == Kind.ARCHIVE;
     Has own = archives.getOrDefault(server, Has.NOTHING);
     Has now = others(server, true);
     Has later = others(server, false);
     boolean isRight =
-        switch (choice.way()) {
+        switch (choice.kind()) {
           // Existing data never counts as lost.
           case UNRECOVERABLE ->
               !isDataThere && archives.values().stream().allMatch(has -> has == Has.NOTHING);
@@ -97,7 +97,7 @@ final class Truth {
                   && archives.get(choice.from().server()) != Has.NOTHING;
           case ADOPT -> isDataThere && isAnswering("s0");
           // A restore waits, too.
-          case RESEND -> conditions.coming().contains(choice.from().server());
+          case RESEND -> conditions.catchingUp().contains(choice.from().server());
           case SWITCH_TARGET, RECOVER_CATALOG, REPLACE, REBUILD, MANUAL -> false;
         };
     return isRight ? Optional.empty() : Optional.of("%s for %s".formatted(choice, finding));

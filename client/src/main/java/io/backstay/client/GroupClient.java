@@ -1,9 +1,9 @@
 package io.backstay.client;
 
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.file.FileClient;
-import io.backstay.client.machine.MachineClient;
+import io.backstay.client.machine.VmClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;
@@ -25,14 +25,14 @@ import io.backstay.client.volume.VolumeClient;
  * reopened after a failure. It never prints or prompts. Each destructive operation has a {@code
  * preview...} method, so that the caller can ask the user first.
  *
- * <p>Methods throw {@link io.backstay.model.RefusedException} for expected errors, with a stable
+ * <p>Methods throw {@link io.backstay.model.BackstayException} for expected errors, with a stable
  * code; {@link io.backstay.wire.UnreachableException} if a required server does not respond; and
  * {@link IllegalArgumentException} for invalid input. A result that combines several servers'
  * responses names the servers that did not respond.
  *
  * @param probe inspects the host on which this client runs
  */
-public record GroupClient(Connection connection, HostProbe probe) {
+public record GroupClient(ClientConnection connection, HostProbe probe) {
   /** State, health and diagnosis. */
   public StatusClient status() {
     return new StatusClient(connection, probe);
@@ -49,13 +49,13 @@ public record GroupClient(Connection connection, HostProbe probe) {
   }
 
   /** The virtual machines of all hosts. */
-  public MachineClient machines() {
-    return new MachineClient(connection, status());
+  public VmClient vms() {
+    return new VmClient(connection, status());
   }
 
   /** Restore points. */
   public PointClient points() {
-    return new PointClient(connection.servers(), connection.time());
+    return new PointClient(connection.servers(), connection.env());
   }
 
   /** Restore points as NBD disks. */
@@ -105,6 +105,6 @@ public record GroupClient(Connection connection, HostProbe probe) {
 
   /** The copies in S3 buckets and directories. */
   public BucketClient buckets() {
-    return new BucketClient(connection.servers(), connection.time());
+    return new BucketClient(connection.servers(), connection.env());
   }
 }

@@ -13,37 +13,38 @@ import java.util.stream.Stream;
  * @param directory path of the copy
  * @param node the node, if {@code info.yaml} names it
  * @param term last term in which the node took part in an election
- * @param runs readable parts of its log, in order
+ * @param ranges readable parts of its log, in order
  * @param snapshots usable snapshots, the newest one last
  * @param storedIndex index of the last entry that the node had stored, even if it is not readable
  *     any more; {@link #UNKNOWN} if that cannot be determined
- * @param isEndWhole whether the end of the log is complete
+ * @param isTailIntact whether the end of the log is complete
  * @param damages all damage found
  */
 public record NodeCopy(
     Path directory,
     Optional<ClusterMember> node,
     long term,
-    List<EntryRun> runs,
+    List<EntryRange> ranges,
     List<RaftSnapshot> snapshots,
     long storedIndex,
-    boolean isEndWhole,
-    List<Damage> damages) {
+    boolean isTailIntact,
+    List<NodeFileDamage> damages) {
   static final long UNKNOWN = Long.MAX_VALUE;
 
   public NodeCopy {
-    runs = List.copyOf(runs);
+    ranges = List.copyOf(ranges);
     snapshots = List.copyOf(snapshots);
     damages = List.copyOf(damages);
   }
 
-  /** Position of the last readable entry. {@link Position#NONE} for a node without data. */
-  public Position end() {
+  /** Position of the last readable entry. {@link RaftPosition#NONE} for a node without data. */
+  public RaftPosition endPosition() {
     return Stream.concat(
-            runs.stream().map(run -> new Position(run.entries().getLast().term(), run.last())),
-            snapshots.stream().map(snapshot -> new Position(snapshot.term(), snapshot.index())))
+            ranges.stream()
+                .map(run -> new RaftPosition(run.entries().getLast().term(), run.lastIndex())),
+            snapshots.stream().map(snapshot -> new RaftPosition(snapshot.term(), snapshot.index())))
         .max(Comparator.naturalOrder())
-        .orElse(Position.NONE);
+        .orElse(RaftPosition.NONE);
   }
 
   /** Index of the newest snapshot. */
@@ -52,22 +53,25 @@ public record NodeCopy(
   }
 
   /** The index ranges as text, such as "2-979, 1025-1500". */
-  public String logText() {
+  public String formatLogRanges() {
     return String.join(
-        ", ", runs.stream().map(run -> "%d-%d".formatted(run.first(), run.last())).toList());
+        ", ",
+        ranges.stream().map(run -> "%d-%d".formatted(run.firstIndex(), run.lastIndex())).toList());
   }
 
   /** Whether any data stored by the node is missing. An interrupted write does not count. */
   public boolean isDamaged() {
-    return damages.stream().anyMatch(damage -> damage.kind() != Damage.Kind.INTERRUPTED_WRITE);
+    return damages.stream()
+        .anyMatch(damage -> damage.kind() != NodeFileDamage.Kind.INTERRUPTED_WRITE);
   }
 
-  boolean hadMoreThan(Position end) {
+  boolean hadEntriesAfter(RaftPosition end) {
     return (storedIndex != UNKNOWN && storedIndex > end.index() && term <= end.term())
-        || damages.stream().anyMatch(damage -> damage.kind() == Damage.Kind.ENTRIES_UNUSABLE);
+        || damages.stream()
+            .anyMatch(damage -> damage.kind() == NodeFileDamage.Kind.ENTRIES_UNUSABLE);
   }
 
-  boolean isOf(ClusterMember member) {
+  boolean belongsTo(ClusterMember member) {
     return node.filter(clusterMember -> clusterMember.id() == member.id()).isPresent();
   }
 
@@ -79,18 +83,19 @@ public record NodeCopy(
    * Identifies the copy's node. Programs such as LXD write no {@code info.yaml}; in that case, the
    * copy's directory must be named after the node's address.
    */
-  NodeCopy in(Configuration cluster) {
+  NodeCopy identifiedBy(ClusterConfiguration cluster) {
     if (node.isPresent()) return this;
     String name = directory.toAbsolutePath().normalize().getFileName().toString();
     Optional<ClusterMember> named =
         cluster.members().stream().filter(member -> member.address().equals(name)).findFirst();
-    return new NodeCopy(directory, named, term, runs, snapshots, storedIndex, isEndWhole, damages);
+    return new NodeCopy(
+        directory, named, term, ranges, snapshots, storedIndex, isTailIntact, damages);
   }
 
-  NodeCopy with(List<EntryRun> others, long otherStoredIndex, Damage damage) {
-    List<Damage> more = new ArrayList<>(damages);
+  NodeCopy withDamage(List<EntryRange> others, long otherStoredIndex, NodeFileDamage damage) {
+    List<NodeFileDamage> more = new ArrayList<>(damages);
     more.add(damage);
-    boolean endIsWhole = isEndWhole && otherStoredIndex != UNKNOWN;
+    boolean endIsWhole = isTailIntact && otherStoredIndex != UNKNOWN;
     return new NodeCopy(
         directory,
         node,
@@ -102,12 +107,14 @@ public record NodeCopy(
         more);
   }
 
-  NodeCopy joined() {
-    List<EntryRun> joined = new ArrayList<>();
-    for (EntryRun run : runs.stream().sorted(Comparator.comparingLong(EntryRun::first)).toList()) {
-      boolean follows = !joined.isEmpty() && joined.getLast().last() + 1 == run.first();
-      joined.add(follows ? run.after(joined.removeLast()) : run);
+  NodeCopy withMergedRanges() {
+    List<EntryRange> joined = new ArrayList<>();
+    for (EntryRange run :
+        ranges.stream().sorted(Comparator.comparingLong(EntryRange::firstIndex)).toList()) {
+      boolean follows = !joined.isEmpty() && joined.getLast().lastIndex() + 1 == run.firstIndex();
+      joined.add(follows ? run.withPrefix(joined.removeLast()) : run);
     }
-    return new NodeCopy(directory, node, term, joined, snapshots, storedIndex, isEndWhole, damages);
+    return new NodeCopy(
+        directory, node, term, joined, snapshots, storedIndex, isTailIntact, damages);
   }
 }

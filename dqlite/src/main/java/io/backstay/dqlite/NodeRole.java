@@ -12,29 +12,29 @@ public enum NodeRole {
   /** Has neither a vote nor the data. */
   SPARE(2, 2);
 
-  private final int inYaml;
-  private final int inLog;
+  private final int yamlCode;
+  private final int logCode;
 
-  NodeRole(int inYaml, int inLog) {
-    this.inYaml = inYaml;
-    this.inLog = inLog;
+  NodeRole(int yamlCode, int logCode) {
+    this.yamlCode = yamlCode;
+    this.logCode = logCode;
   }
 
-  int inYaml() {
-    return inYaml;
+  int yamlCode() {
+    return yamlCode;
   }
 
-  int inLog() {
-    return inLog;
+  int logCode() {
+    return logCode;
   }
 
-  static Optional<NodeRole> ofYaml(String number) {
+  static Optional<NodeRole> fromYamlCode(String number) {
     return Arrays.stream(values())
-        .filter(role -> Integer.toString(role.inYaml).equals(number))
+        .filter(role -> Integer.toString(role.yamlCode).equals(number))
         .findFirst();
   }
 
-  static Optional<NodeRole> ofLog(int number) {
-    return Arrays.stream(values()).filter(role -> role.inLog == number).findFirst();
+  static Optional<NodeRole> fromLogCode(int number) {
+    return Arrays.stream(values()).filter(role -> role.logCode == number).findFirst();
   }
 }

@@ -16,7 +16,7 @@ import java.util.OptionalLong;
  *
  * <pre>
  * u64 1, the format | u64 CRC of all that follows
- * u64 index of the entry with the members | u64 length | {@link Configuration}
+ * u64 index of the entry with the members | u64 length | {@link ClusterConfiguration}
  * </pre>
  *
  * @param file the data file
@@ -33,7 +33,7 @@ record RaftSnapshot(
     long index,
     long timestamp,
     long configurationIndex,
-    Configuration configuration,
+    ClusterConfiguration configuration,
     OptionalLong unchecked) {
   static final String META = ".meta";
   private static final long FORMAT = 1;
@@ -42,9 +42,10 @@ record RaftSnapshot(
   /** Reads both files of a snapshot in full. The numeric arguments come from the file names. */
   static RaftSnapshot read(Path file, long term, long index, long timestamp) throws IOException {
     if (!Files.exists(file)) throw new DamagedFileException("its data file is missing");
-    if (!Files.exists(meta(file)))
+    if (!Files.exists(metaFile(file)))
       throw new DamagedFileException("its member list file is missing");
-    ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(meta(file))).order(ByteOrder.LITTLE_ENDIAN);
+    ByteBuffer in =
+        ByteBuffer.wrap(Files.readAllBytes(metaFile(file))).order(ByteOrder.LITTLE_ENDIAN);
     try {
       if (in.getLong() != FORMAT) throw new DamagedFileException("its member list is unreadable");
       int crc = (int) in.getLong();
@@ -55,7 +56,7 @@ record RaftSnapshot(
       in.limit(in.position() + (int) length);
       byte[] configuration = new byte[(int) length];
       in.get(configuration).position(CHECKED_FROM);
-      if (Crc.of(in) != crc)
+      if (DqliteCrc.of(in) != crc)
         throw new DamagedFileException("the checksum of its member list is wrong");
       return new RaftSnapshot(
           file,
@@ -63,14 +64,14 @@ record RaftSnapshot(
           index,
           timestamp,
           configurationIndex,
-          Configuration.read(configuration),
+          ClusterConfiguration.read(configuration),
           checkData(file));
     } catch (BufferUnderflowException e) {
       throw new DamagedFileException("its member list is incomplete");
     }
   }
 
-  static Path meta(Path file) {
+  static Path metaFile(Path file) {
     return file.resolveSibling(file.getFileName() + META);
   }
 
@@ -78,10 +79,10 @@ record RaftSnapshot(
     if (Files.size(file) < Integer.BYTES) throw new DamagedFileException("it is empty");
     try (DataInputStream in = open(file)) {
       in.mark(Integer.BYTES);
-      boolean isCompressed = Integer.reverseBytes(in.readInt()) == Lz4Frame.MAGIC;
+      boolean isCompressed = Integer.reverseBytes(in.readInt()) == Lz4FrameVerifier.MAGIC;
       in.reset();
-      if (!isCompressed) return OptionalLong.of(SnapshotContent.check(in));
-      Lz4Frame.check(in);
+      if (!isCompressed) return OptionalLong.of(RaftSnapshotVerifier.verify(in));
+      Lz4FrameVerifier.verify(in);
       return OptionalLong.empty();
     }
   }

@@ -16,10 +16,10 @@ import java.util.Optional;
  * @param old copies that have another entry at this index and further entries after it
  */
 public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> old) {
-  /** The last entry that {@link Recovery} writes, and the one before it. */
-  private record Mark(RaftEntry entry, Position before) {}
+  /** The last entry that {@link ClusterRebuilder} writes, and the one before it. */
+  private record RecoveryMarker(DqliteLogEntry entry, RaftPosition before) {}
 
-  static Optional<SplitCluster> of(List<NodeCopy> copies) {
+  static Optional<SplitCluster> detect(List<NodeCopy> copies) {
     return afterRecovery(copies).or(() -> unrelated(copies));
   }
 
@@ -29,8 +29,8 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
    */
   private static Optional<SplitCluster> unrelated(List<NodeCopy> copies) {
     for (NodeCopy copy : copies)
-      for (EntryRun run : copy.runs())
-        for (RaftEntry entry : run.entries()) {
+      for (EntryRange run : copy.ranges())
+        for (DqliteLogEntry entry : run.entries()) {
           List<NodeCopy> others =
               copies.stream()
                   .filter(other ->
@@ -46,8 +46,8 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
     return Optional.empty();
   }
 
-  private static boolean contradicts(NodeCopy copy, RaftEntry entry) {
-    return at(copy, entry.index())
+  private static boolean contradicts(NodeCopy copy, DqliteLogEntry entry) {
+    return entryAt(copy, entry.index())
         .filter(other -> other.term() == entry.term() && !other.isSameAs(entry))
         .isPresent();
   }
@@ -64,38 +64,40 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
         .filter(split -> !split.old.isEmpty());
   }
 
-  private static Optional<Mark> mark(NodeCopy copy) {
-    return copy.runs().stream()
-        .map(EntryRun::entries)
+  private static Optional<RecoveryMarker> mark(NodeCopy copy) {
+    return copy.ranges().stream()
+        .map(EntryRange::entries)
         .flatMap(Collection::stream)
-        .filter(entry -> entry.type() == RaftEntry.MEMBERS && entry.index() > 1)
-        .flatMap(
-            entry -> before(copy, entry.index()).map(before -> new Mark(entry, before)).stream())
-        .filter(mark -> mark.entry.term() >= mark.before.term() + Recovery.TERMS_AHEAD)
+        .filter(entry -> entry.type() == DqliteLogEntry.MEMBERS && entry.index() > 1)
+        .flatMap(entry ->
+            before(copy, entry.index()).map(before -> new RecoveryMarker(entry, before)).stream())
+        .filter(mark -> mark.entry.term() >= mark.before.term() + ClusterRebuilder.TERMS_AHEAD)
         .reduce((_, last) -> last);
   }
 
-  private static Optional<Position> before(NodeCopy copy, long index) {
-    return at(copy, index - 1)
-        .map(entry -> new Position(entry.term(), entry.index()))
+  private static Optional<RaftPosition> before(NodeCopy copy, long index) {
+    return entryAt(copy, index - 1)
+        .map(entry -> new RaftPosition(entry.term(), entry.index()))
         .or(() ->
             copy.snapshots().stream()
                 .filter(snapshot -> snapshot.index() == index - 1)
-                .map(snapshot -> new Position(snapshot.term(), snapshot.index()))
+                .map(snapshot -> new RaftPosition(snapshot.term(), snapshot.index()))
                 .findFirst());
   }
 
-  private static Optional<RaftEntry> at(NodeCopy copy, long index) {
-    return copy.runs().stream().flatMap(run -> run.at(index).stream()).findFirst();
+  private static Optional<DqliteLogEntry> entryAt(NodeCopy copy, long index) {
+    return copy.ranges().stream().flatMap(run -> run.entryAt(index).stream()).findFirst();
   }
 
-  private static boolean has(NodeCopy copy, Mark mark) {
-    return at(copy, mark.entry.index()).filter(mark.entry::isSameAs).isPresent();
+  private static boolean has(NodeCopy copy, RecoveryMarker mark) {
+    return entryAt(copy, mark.entry.index()).filter(mark.entry::isSameAs).isPresent();
   }
 
   /** Ignores a log that was already out of date when the cluster was recovered. */
-  private static boolean hasAdvanced(NodeCopy copy, Mark mark) {
-    return at(copy, mark.entry.index()).filter(entry -> !entry.isSameAs(mark.entry)).isPresent()
-        && copy.end().isNewerThan(mark.before);
+  private static boolean hasAdvanced(NodeCopy copy, RecoveryMarker mark) {
+    return entryAt(copy, mark.entry.index())
+            .filter(entry -> !entry.isSameAs(mark.entry))
+            .isPresent()
+        && copy.endPosition().isNewerThan(mark.before);
   }
 }

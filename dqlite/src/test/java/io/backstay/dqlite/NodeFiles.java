@@ -24,7 +24,7 @@ final class NodeFiles {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    write("info.yaml", MembersFile.one(member(node)).getBytes(StandardCharsets.UTF_8));
+    write("info.yaml", MembersYaml.formatMember(member(node)).getBytes(StandardCharsets.UTF_8));
     term(1);
   }
 
@@ -32,8 +32,9 @@ final class NodeFiles {
     return new ClusterMember(node, "10.0.0.%d:9001".formatted(node), NodeRole.VOTER);
   }
 
-  static Configuration cluster(int nodes) {
-    return new Configuration(IntStream.rangeClosed(1, nodes).mapToObj(NodeFiles::member).toList());
+  static ClusterConfiguration cluster(int nodes) {
+    return new ClusterConfiguration(
+        IntStream.rangeClosed(1, nodes).mapToObj(NodeFiles::member).toList());
   }
 
   /** In a cluster with this many nodes. */
@@ -43,7 +44,7 @@ final class NodeFiles {
   }
 
   NodeFiles term(long term) {
-    return write("metadata1", Metadata.atTerm(term).encoded());
+    return write("metadata1", RaftMetadata.atTerm(term).encode());
   }
 
   /** Entries that all have the same term. */
@@ -63,13 +64,13 @@ final class NodeFiles {
   }
 
   private byte[] segment(long first, long... terms) {
-    SegmentContent segment = new SegmentContent();
+    RaftSegmentBuilder segment = new RaftSegmentBuilder();
     for (int i = 0; i < terms.length; i++) {
       long index = first + i;
-      if (index == 1) segment.add(terms[i], RaftEntry.MEMBERS, cluster(nodes).encoded());
+      if (index == 1) segment.add(terms[i], DqliteLogEntry.MEMBERS, cluster(nodes).encode());
       else segment.add(terms[i], COMMAND, data(index, terms[i]));
     }
-    return segment.bytes();
+    return segment.toBytes();
   }
 
   static byte[] data(long index, long term) {
@@ -77,11 +78,11 @@ final class NodeFiles {
   }
 
   NodeFiles snapshot(long term, long index) {
-    byte[] members = cluster(nodes).encoded();
+    byte[] members = cluster(nodes).encode();
     byte[] content = new byte[32 + members.length];
     ByteBuffer meta = ByteBuffer.wrap(content).order(ByteOrder.LITTLE_ENDIAN);
     meta.putLong(1).putLong(0).putLong(1).putLong(members.length).put(members);
-    meta.putLong(8, Integer.toUnsignedLong(Crc.of(meta.position(16).limit(meta.capacity()))));
+    meta.putLong(8, Integer.toUnsignedLong(DqliteCrc.of(meta.position(16).limit(meta.capacity()))));
     String name = "snapshot-%d-%d-1".formatted(term, index);
     return write(name, database(data(index, term))).write(name + ".meta", content);
   }
@@ -147,13 +148,14 @@ final class NodeFiles {
 
   NodeCopy read() {
     try {
-      return CopyReader.read(directory);
+      return NodeDirectoryReader.read(directory);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  static Newest newest(NodeFiles... nodes) throws IOException {
-    return Newest.of(List.of(nodes).stream().map(NodeFiles::read).toList()).orElseThrow();
+  static RecoverableState newest(NodeFiles... nodes) throws IOException {
+    return RecoverableState.assemble(List.of(nodes).stream().map(NodeFiles::read).toList())
+        .orElseThrow();
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.dqlite;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.dqlite.Newest.Acknowledged;
+import io.backstay.dqlite.RecoverableState.Completeness;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,8 +29,8 @@ class RandomClusterIT {
     int snapshot;
     long term = 1;
 
-    Position end() {
-      return new Position(log.getLast(), log.size());
+    RaftPosition end() {
+      return new RaftPosition(log.getLast(), log.size());
     }
   }
 
@@ -58,14 +58,14 @@ class RandomClusterIT {
       NodeFiles files = files(random, parent, i + 1, nodes.get(i), count);
       copies.add(files.read());
     }
-    Optional<Newest> newest = Newest.of(copies);
-    if (newest.isEmpty() || newest.get().acknowledged() != Acknowledged.ALL) return false;
-    Newest found = newest.get();
+    Optional<RecoverableState> newest = RecoverableState.assemble(copies);
+    if (newest.isEmpty() || newest.get().completeness() != Completeness.ALL) return false;
+    RecoverableState found = newest.get();
     assertThat(found.position().index()).as(history).isGreaterThanOrEqualTo(acknowledged.size());
-    for (RaftEntry entry : found.entries())
+    for (DqliteLogEntry entry : found.entries())
       if (entry.index() <= acknowledged.size() && entry.index() > 1) {
         long term = acknowledged.get((int) entry.index() - 1);
-        assertThat(entry.data()).as(history).isEqualTo(NodeFiles.data(entry.index(), term));
+        assertThat(entry.readData()).as(history).isEqualTo(NodeFiles.data(entry.index(), term));
       }
     return true;
   }

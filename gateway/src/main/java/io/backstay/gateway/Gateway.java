@@ -1,25 +1,25 @@
 package io.backstay.gateway;
 
-import io.backstay.authority.Authority;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.client.GroupClient;
 import io.backstay.client.status.HostReport;
-import io.backstay.gateway.api.Api;
-import io.backstay.gateway.http.Call;
+import io.backstay.gateway.api.ApiRoutes;
+import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.WebServer;
-import io.backstay.gateway.pass.Passes;
+import io.backstay.gateway.pass.Authenticator;
 import io.backstay.gateway.survey.GatewayConnection;
-import io.backstay.gateway.survey.HostReports;
-import io.backstay.gateway.survey.Surveys;
+import io.backstay.gateway.survey.HostReportCache;
+import io.backstay.gateway.survey.SurveyPoller;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.WebAddress;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.security.KeyPair;
@@ -28,48 +28,54 @@ import java.security.KeyPair;
  * Serves the web console and the HTTP API (rule W1). A gateway stores nothing and has no operator
  * key: it queries the servers, and forwards its users' passes to the servers that act on them.
  *
- * <p>A request passes through {@link WebServer} to one of the routes in {@link Api}. Most routes
- * answer from the latest of the {@link Surveys}, so that a slow server never delays a page.
+ * <p>A request passes through {@link WebServer} to one of the routes in {@link ApiRoutes}. Most
+ * routes answer from the latest of the {@link SurveyPoller}, so that a slow server never delays a
+ * page.
  */
 public final class Gateway implements AutoCloseable {
   private final WebAddress address;
   private final GatewayConnection connection;
-  private final HostReports reports;
-  private final Passes passes;
-  private final Surveys surveys;
+  private final HostReportCache reports;
+  private final Authenticator authenticator;
+  private final SurveyPoller surveyPoller;
   private final WebServer web;
 
   /**
    * @param catalogAddress host:port
    * @param key this gateway's TLS key, which the catalog lists
    */
-  public record Parts(
+  public record Context(
       String group,
       String catalogAddress,
       WebAddress address,
-      Servers servers,
-      Authority authority,
+      ServerRpc servers,
+      SignatureVerifier authority,
       KeyPair key,
       MeterRegistry metrics,
-      Time time) {}
+      Env env) {}
 
-  public Gateway(Parts parts) {
-    Time time = parts.time();
-    this.address = parts.address();
+  public Gateway(Context context) {
+    Env env = context.env();
+    this.address = context.address();
     this.connection =
-        new GatewayConnection(parts.group(), parts.catalogAddress(), parts.servers(), time);
-    this.reports = new HostReports(connection);
-    this.passes = new Passes(parts.authority(), parts.key(), connection, connection::known, time);
+        new GatewayConnection(context.group(), context.catalogAddress(), context.servers(), env);
+    this.reports = new HostReportCache(connection);
+    this.authenticator =
+        new Authenticator(
+            context.authority(), context.key(), connection, connection::cachedCatalog, env);
     GroupClient client = new GroupClient(connection, reports);
-    this.surveys =
-        new Surveys(
+    this.surveyPoller =
+        new SurveyPoller(
             client,
-            new GroupClient(connection, new HostReports(connection)),
-            connection::known,
-            parts.metrics());
+            new GroupClient(connection, new HostReportCache(connection)),
+            connection::cachedCatalog,
+            context.metrics());
     this.web =
         new WebServer(
-            address, Api.ROUTES, new Call.Context(client, surveys, passes, time), parts.metrics());
+            address,
+            ApiRoutes.ROUTES,
+            new ApiCall.Context(client, surveyPoller, authenticator, env),
+            context.metrics());
   }
 
   /**
@@ -78,17 +84,17 @@ public final class Gateway implements AutoCloseable {
   public void start() throws IOException, InterruptedException {
     connection.awaitFirstView();
     web.start();
-    surveys.start();
-    passes.start();
+    surveyPoller.start();
+    authenticator.start();
   }
 
   /** Answers a command from the group. The caller has checked the sender's role. */
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
     return switch (command) {
       case Command.PrepareLogin(Bytes certificate) -> {
-        passes.expect(certificate);
-        surveys.wake();
+        authenticator.registerCertificate(certificate);
+        surveyPoller.wake();
         yield new Reply.ConsoleUrl(address.origin());
       }
       case Command.ReportHost(Bytes report) -> {
@@ -96,8 +102,8 @@ public final class Gateway implements AutoCloseable {
         yield new Reply.Done();
       }
       default ->
-          throw new RefusedException(
-              RefusalCode.UNSUPPORTED,
+          throw new BackstayException(
+              ErrorCode.UNSUPPORTED,
               "a gateway does not support " + command.getClass().getSimpleName());
     };
   }
@@ -109,8 +115,8 @@ public final class Gateway implements AutoCloseable {
 
   @Override
   public void close() {
-    surveys.close();
-    passes.close();
+    surveyPoller.close();
+    authenticator.close();
     web.close();
   }
 }

@@ -5,24 +5,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.client.console.PassText;
+import io.backstay.client.console.TokenCodec;
 import io.backstay.client.server.ServerClient;
-import io.backstay.client.status.HostFacts;
+import io.backstay.client.status.HostInfo;
 import io.backstay.client.status.HostReport;
 import io.backstay.gateway.Gateways.Got;
-import io.backstay.gateway.api.Api;
+import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
+import io.backstay.model.AccessToken;
+import io.backstay.model.AccessToken.Right;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
 import io.backstay.model.OperatorList;
-import io.backstay.model.Pass;
-import io.backstay.model.Pass.Right;
 import io.backstay.model.PathPermission;
-import io.backstay.model.Revocations;
+import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SharedRetention;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.twin.Await;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -78,16 +78,21 @@ class GatewayIT {
     group.close();
   }
 
-  private static ConsoleClient.NewPass pass(String volumes, Right... rights) {
-    return new ConsoleClient.NewPass("bob", Set.of(rights), volumes, Optional.empty());
+  private static ConsoleClient.TokenRequest pass(String volumes, Right... rights) {
+    return new ConsoleClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty());
   }
 
   private String link() throws Exception {
-    return group.console().link(pass("*", Right.values()), List.of()).value().url().split("#")[1];
+    return group
+        .console()
+        .issueLink(pass("*", Right.values()), List.of())
+        .value()
+        .url()
+        .split("#")[1];
   }
 
   private String token(String volumes, Right... rights) throws Exception {
-    return group.console().token(pass(volumes, rights)).token();
+    return group.console().issueToken(pass(volumes, rights)).token();
   }
 
   private Got exchange(String gateway, String link) throws IOException {
@@ -133,12 +138,12 @@ class GatewayIT {
     String token = exchange("g1", link).json().path("token").asText();
 
     assertThat(link.length()).as("fits a QR code of 80 columns").isLessThan(400);
-    assertThat(session("g1", token).json().at("/pass/name").asText()).isEqualTo("bob");
+    assertThat(session("g1", token).json().at("/claims/name").asText()).isEqualTo("bob");
     assertThat(session("g0", token).status()).isEqualTo(200);
     assertThat(session("g0", token).body()).doesNotContain(token);
     assertThat(exchange("g0", link).error()).isEqualTo("403 the link has already been used");
     assertThat(exchange("g1", link).error()).isEqualTo("403 the link has already been used");
-    assertThat(group.console().list()).extracting(Pass::name).containsExactly("bob");
+    assertThat(group.console().listTokens()).extracting(AccessToken::name).containsExactly("bob");
   }
 
   @Test
@@ -197,46 +202,49 @@ class GatewayIT {
 
   @Test
   void aUsedLinkCannotBeTurnedIntoAToken() throws Exception {
-    PassText.Token real = PassText.Token.parse(signIn("g0"));
-    PassText.Token other = PassText.Token.parse(signIn("g0"));
+    TokenCodec.BearerToken real = TokenCodec.BearerToken.parse(signIn("g0"));
+    TokenCodec.BearerToken other = TokenCodec.BearerToken.parse(signIn("g0"));
 
-    for (var receipt : List.of(Optional.<PassText.Receipt>empty(), other.receipt()))
-      assertThat(session("g0", new PassText.Token(real.pass(), receipt).text()).error())
+    for (var receipt : List.of(Optional.<TokenCodec.ExchangeReceipt>empty(), other.receipt()))
+      assertThat(
+              session("g0", new TokenCodec.BearerToken(real.signedToken(), receipt).encode())
+                  .error())
           .isEqualTo("401 the token is not valid");
   }
 
   @Test
   void onlyACurrentOperatorCanSignAPass() throws Exception {
     String token = token("*", Right.SEE);
-    Signed real = PassText.Token.parse(token).pass();
-    Pass pass = Cbor.read(real.content().toArray(), Pass.class);
+    SignedContent real = TokenCodec.BearerToken.parse(token).signedToken();
+    AccessToken pass = Cbor.read(real.content().toArray(), AccessToken.class);
     byte[] renamed =
-        Cbor.write(new Pass(pass.id(), "eve", pass.use(), "*", pass.issued(), pass.until()));
-    List<Signed> forged =
+        Cbor.write(new AccessToken(pass.id(), "eve", pass.use(), "*", pass.issued(), pass.until()));
+    List<SignedContent> forged =
         List.of(
-            new Signed(Bytes.of(renamed), real.signature(), real.certificate()),
+            new SignedContent(Bytes.of(renamed), real.signature(), real.certificate()),
             group.signer("c1", Role.CATALOG).sign(renamed),
             group
                 .signer()
                 .sign(Cbor.write(new OperatorList("g", 1, new TreeMap<>(), new TreeSet<>()))));
 
-    for (Signed one : forged) {
-      assertThat(session("g0", new PassText.Token(one, Optional.empty()).text()).error())
+    for (SignedContent one : forged) {
+      assertThat(session("g0", new TokenCodec.BearerToken(one, Optional.empty()).encode()).error())
           .isEqualTo("401 the token is not valid");
-      assertThat(group.call("c0", new Command.RecordPass(one))).isInstanceOf(Reply.Refused.class);
+      assertThat(group.call("c0", new Command.RegisterToken(one)))
+          .isInstanceOf(Reply.Refused.class);
     }
     for (String garbage : List.of("x", "bkt1.a.b", "bkt1.!.!.!", token.substring(0, 200), link()))
       assertThat(session("g0", garbage).status()).isEqualTo(401);
     assertThat(group.send("g0", "GET /api/v1/status?token=" + token, "").error())
         .isEqualTo("401 the request has no token");
     assertThat(session("g0", token).status()).isEqualTo(200);
-    group.removedOperators.add(PeerUri.key(group.signer().certificate()));
+    group.removedOperators.add(PeerUri.keyHash(group.signer().certificate()));
     assertThat(session("g0", token).status()).isEqualTo(401);
   }
 
   @Test
   void aPassIsNotAcceptedAsAnyOtherPermission() throws Exception {
-    Signed pass = PassText.Token.parse(token("*", Right.SEE)).pass();
+    SignedContent pass = TokenCodec.BearerToken.parse(token("*", Right.SEE)).signedToken();
 
     for (Class<?> type :
         List.of(Grant.class, PathPermission.class, SharedRetention.class, OperatorList.class))
@@ -247,15 +255,20 @@ class GatewayIT {
   @Test
   void eachRightEndsAtItsOwnLimit() throws Exception {
     String token = signIn("g0");
-    Pass pass = group.console().list().getFirst();
+    AccessToken pass = group.console().listTokens().getFirst();
 
     assertThat(pass.until())
         .allSatisfy((right, end) ->
             assertThat(Duration.between(pass.issued(), end).plusSeconds(1).toHours())
                 .isEqualTo(Map.of(Right.SEE, 720L, Right.RUN, 12L, Right.FILES, 1L).get(right)));
     assertThatThrownBy(() ->
-            new Pass(
-                pass.id(), "eve", pass.use(), "*", pass.issued(), Map.of(Right.FILES, pass.end())))
+            new AccessToken(
+                pass.id(),
+                "eve",
+                pass.use(),
+                "*",
+                pass.issued(),
+                Map.of(Right.FILES, pass.expiry())))
         .hasMessageContaining("lasts too long");
     group.later = Duration.ofDays(29);
     assertThat(session("g0", token).status()).isEqualTo(200);
@@ -271,8 +284,8 @@ class GatewayIT {
     String others = token("other*", Right.values());
     String form = "Content-Type: application/x-www-form-urlencoded";
 
-    for (Route route : Api.ROUTES) {
-      if (route.access() == Route.Access.NOTHING) continue;
+    for (Route route : ApiRoutes.ROUTES) {
+      if (route.access() == Route.Access.ANONYMOUS) continue;
       String line = route.method() + " " + Route.PREFIX + route.path().replace("{volume}", "vol0");
       assertThat(group.send("g0", line, "", form).status()).as(line).isEqualTo(401);
       if (route.access().right().isPresent())
@@ -292,8 +305,8 @@ class GatewayIT {
             .as(line)
             .isEqualTo(403);
     }
-    assertThat(Api.ROUTES)
-        .filteredOn(route -> route.access() == Route.Access.NOTHING)
+    assertThat(ApiRoutes.ROUTES)
+        .filteredOn(route -> route.access() == Route.Access.ANONYMOUS)
         .extracting(Route::path)
         .containsExactly("/session");
     assertThat(get("g0", "/api/v1/overview", others).json().path("servers")).isEmpty();
@@ -313,7 +326,7 @@ class GatewayIT {
   @Test
   void signingOutAndRevokingEndAPassAtAllGateways() throws Exception {
     String signedOut = signIn("g0");
-    ConsoleClient.Token revoked = group.console().token(pass("*", Right.SEE));
+    ConsoleClient.IssuedToken revoked = group.console().issueToken(pass("*", Right.SEE));
     String kept = signIn("g0");
 
     assertThat(
@@ -321,13 +334,13 @@ class GatewayIT {
                 .send("g0", "DELETE /api/v1/session", "", "Authorization: Bearer " + signedOut)
                 .status())
         .isEqualTo(204);
-    group.console().revoke(revoked.pass().id());
+    group.console().revoke(revoked.claims().id());
 
     assertThat(session("g0", signedOut).status()).isEqualTo(401);
     awaitRevoked("g1", signedOut);
     awaitRevoked("g1", revoked.token());
     assertThat(session("g1", kept).status()).isEqualTo(200);
-    assertThat(group.console().list()).hasSize(1);
+    assertThat(group.console().listTokens()).hasSize(1);
   }
 
   @Test
@@ -344,36 +357,38 @@ class GatewayIT {
 
   @Test
   void removingAGatewayRevokesAllPasses() throws Exception {
-    Pass before = group.console().token(pass("*", Right.SEE)).pass();
+    AccessToken before = group.console().issueToken(pass("*", Right.SEE)).claims();
 
-    group.tell("c0", new Command.RemoveServer("g0"));
+    group.send("c0", new Command.RemoveServer("g0"));
     group.later = Duration.ofSeconds(1);
-    Pass after = group.console().token(pass("*", Right.SEE)).pass();
+    AccessToken after = group.console().issueToken(pass("*", Right.SEE)).claims();
 
-    assertThat(group.catalog().revocations().covers(before)).isTrue();
-    assertThat(group.console().list()).containsExactly(after);
+    assertThat(group.catalog().revocations().isRevoked(before)).isTrue();
+    assertThat(group.console().listTokens()).containsExactly(after);
   }
 
   @Test
   void tooManyRevocationsNeverBringAPassBack() {
     Instant start = Instant.parse("2027-01-01T00:00:00Z");
-    List<Pass> passes =
-        IntStream.range(0, 3 * Revocations.PASSES_MAX)
+    List<AccessToken> passes =
+        IntStream.range(0, 3 * RevocationList.TOKENS_MAX)
             .mapToObj(i ->
-                new Pass(
+                new AccessToken(
                     "%016x".formatted(i),
                     "bob",
-                    Pass.Use.LINK,
+                    AccessToken.Kind.LINK,
                     "*",
                     start.plusSeconds(i),
                     Map.of(Right.SEE, start.plus(Duration.ofDays(1)))))
             .toList();
-    Revocations all = Revocations.NONE;
-    for (Pass pass : passes)
-      all = all.with(new Revocations.Revoked(pass.id(), pass.issued(), pass.end()), start);
+    RevocationList all = RevocationList.NONE;
+    for (AccessToken token : passes)
+      all =
+          all.withRevoked(
+              new RevocationList.RevokedToken(token.id(), token.issued(), token.expiry()), start);
 
-    assertThat(all.passes()).hasSize(Revocations.PASSES_MAX);
-    assertThat(passes).allMatch(all::covers);
+    assertThat(all.tokens()).hasSize(RevocationList.TOKENS_MAX);
+    assertThat(passes).allMatch(all::isRevoked);
   }
 
   @Test
@@ -511,8 +526,8 @@ class GatewayIT {
 
   private Reply report(String sender, Role role, String node, String directory) throws Exception {
     // The gateway must be able to decode a report in which boolean fields are false.
-    HostFacts.LocalProcess process =
-        new HostFacts.LocalProcess(
+    HostInfo.LocalProcess process =
+        new HostInfo.LocalProcess(
             Optional.of(7L),
             false,
             false,
@@ -521,8 +536,8 @@ class GatewayIT {
             "a0.log",
             Optional.empty(),
             Optional.empty());
-    HostFacts facts =
-        new HostFacts(
+    HostInfo info =
+        new HostInfo(
             Map.of("a0", process),
             0,
             Map.of(),
@@ -535,10 +550,10 @@ class GatewayIT {
             "/",
             List.of(),
             List.of());
-    HostReport report = new HostReport(node, directory, false, facts, Map.of());
+    HostReport report = new HostReport(node, directory, false, info, Map.of());
     return group
         .gateway("g0")
-        .answer(new Peer("g", sender, role), new Command.ReportHost(Bytes.of(Cbor.write(report))));
+        .handle(new Peer("g", sender, role), new Command.ReportHost(Bytes.of(Cbor.write(report))));
   }
 
   @Test
@@ -557,7 +572,7 @@ class GatewayIT {
   void aMalformedReportDoesNotStopTheSurveys() throws Exception {
     report("a0", Role.ARCHIVE, "h2", "/not\0a path");
     Instant reported = Instant.now();
-    String token = group.console().token(pass("*", Right.SEE)).token();
+    String token = group.console().issueToken(pass("*", Right.SEE)).token();
 
     Await.until("a new survey", () -> surveyed(token).isAfter(reported));
   }
@@ -575,7 +590,7 @@ class GatewayIT {
   /** The gateways of this test refuse the operator list. */
   @Test
   void aGatewayCannotKeepARemovalOfAnOperatorFromOtherServers() throws Exception {
-    group.tell(
+    group.send(
         "c0", new Command.WriteServer(new ServerRecord("s0", Role.STORAGE, "h2", "h2:2", ""), 0));
     group.isCatalogDown = true;
 

@@ -1,32 +1,32 @@
 package io.backstay.gateway;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.authority.Authority;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
-import io.backstay.catalog.CatalogKey;
 import io.backstay.catalog.CatalogService;
-import io.backstay.client.connection.Connection;
+import io.backstay.catalog.CatalogSigner;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Revocations;
+import io.backstay.model.BackstayException;
+import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
+import io.backstay.worker.TemporalRunClient;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.InputStream;
@@ -48,7 +48,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Two gateways and a real catalog in this process. All other servers are unreachable. */
-public final class Gateways implements Connection, Servers, AutoCloseable {
+public final class Gateways implements ClientConnection, ServerRpc, AutoCloseable {
   private static final String GROUP = "g";
   private static final Peer OPERATOR = new Peer(GROUP, "ann", Role.OPERATOR);
 
@@ -59,13 +59,13 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
   public volatile Runnable whileChecking = () -> {};
 
   /** Supplies the volumes, and answers for servers other than the catalog and the gateways. */
-  public volatile Optional<Servers> others = Optional.empty();
+  public volatile Optional<ServerRpc> others = Optional.empty();
 
   /** Moves the wall clock of all parts. */
   public volatile Duration later = Duration.ZERO;
 
-  private final Time time =
-      new OtherTime(Time.system()) {
+  private final Env env =
+      new ForwardingEnv(Env.system()) {
         @Override
         public Instant now() {
           return super.now().plus(later);
@@ -79,10 +79,10 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
 
   public Gateways(Path directory) throws Exception {
     this.directory = directory;
-    ca = CertificateAuthority.create(directory.resolve("ca"), GROUP, time);
+    ca = CertificateAuthority.create(directory.resolve("ca"), GROUP, env);
     operator = signer("ann", Role.OPERATOR);
-    Authority authority =
-        ca.authority()
+    SignatureVerifier signatureVerifier =
+        ca.verifier()
             .withOperators(key -> {
               whileChecking.run();
               return !removedOperators.contains(key);
@@ -91,23 +91,23 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
         new CatalogService(
             GROUP,
             new MemoryDisk().directory("/c0"),
-            new CatalogKey(signer("c0", Role.CATALOG), authority),
-            time,
+            new CatalogSigner(signer("c0", Role.CATALOG), signatureVerifier),
+            env,
             new SimpleMeterRegistry());
     catalog.start();
-    tell("c0", new Command.WriteServer(new ServerRecord("c0", Role.CATALOG, "h1", "h1:1", ""), 0));
-    tell("c0", new Command.WriteServer(new ServerRecord("a0", Role.ARCHIVE, "h2", "h2:1", ""), 0));
+    send("c0", new Command.WriteServer(new ServerRecord("c0", Role.CATALOG, "h1", "h1:1", ""), 0));
+    send("c0", new Command.WriteServer(new ServerRecord("a0", Role.ARCHIVE, "h2", "h2:1", ""), 0));
     for (String name : List.of("g0", "g1")) {
       CertificateFiles files = ca.issue(name, Role.GATEWAY, directory);
       KeyPair key =
           new KeyPair(
-              Pem.certificate(Files.readAllBytes(files.certificate()), name).getPublicKey(),
-              Pem.privateKey(Files.readAllBytes(files.key()), name));
-      tell(
+              Pem.parseCertificate(Files.readAllBytes(files.certificate()), name).getPublicKey(),
+              Pem.parsePrivateKey(Files.readAllBytes(files.key()), name));
+      send(
           "c0",
           new Command.WriteServer(
               new ServerRecord(name, Role.GATEWAY, "h1", "h1:2", "")
-                  .withKey(PeerUri.key(key.getPublic())),
+                  .withKey(PeerUri.keyHash(key.getPublic())),
               0));
       WebAddress address =
           new WebAddress(
@@ -115,15 +115,15 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
       gateways.put(
           name,
           new Gateway(
-              new Gateway.Parts(
+              new Gateway.Context(
                   GROUP,
                   "h1:1",
                   address,
                   as(new Peer(GROUP, name, Role.GATEWAY)),
-                  authority,
+                  signatureVerifier,
                   key,
                   new SimpleMeterRegistry(),
-                  time)));
+                  env)));
     }
     for (Gateway gateway : gateways.values()) gateway.start();
   }
@@ -133,8 +133,8 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
     return Signer.load(files.key(), files.certificate());
   }
 
-  public Authority authority() {
-    return ca.authority();
+  public SignatureVerifier authority() {
+    return ca.verifier();
   }
 
   public Gateway gateway(String name) {
@@ -149,7 +149,7 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
   public record Got(int status, String head, String body) {
     public JsonNode json() {
       try {
-        return Cbor.json().readTree(body);
+        return Cbor.jsonMapper().readTree(body);
       } catch (IOException e) {
         throw new AssertionError("not JSON: " + body, e);
       }
@@ -197,18 +197,18 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
     return new Socket("127.0.0.1", gateways.get(gateway).port());
   }
 
-  private Servers as(Peer peer) {
-    return new Servers() {
+  private ServerRpc as(Peer peer) {
+    return new ServerRpc() {
       @Override
       public Reply call(String server, Command command) throws IOException, InterruptedException {
         try {
           if (List.of("c0", CATALOG).contains(server) && !isCatalogDown)
-            return catalog.answer(peer, command);
-          if (gateways.containsKey(server)) return gateways.get(server).answer(peer, command);
+            return catalog.handle(peer, command);
+          if (gateways.containsKey(server)) return gateways.get(server).handle(peer, command);
           if (others.isPresent()) return others.get().call(server, command);
           throw new UnreachableException(server + " is down", null);
-        } catch (RefusedException e) {
-          return new Reply.Refused(e.refusal());
+        } catch (BackstayException e) {
+          return new Reply.Refused(e.error());
         }
       }
 
@@ -218,15 +218,15 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
       public CatalogView catalog() throws IOException, InterruptedException {
         if (!isCatalogDown || copy == null) copy = records();
         return new CatalogView(
-            copy.mark(),
+            copy.version(),
             GROUP,
-            time.now(),
+            env.now(),
             copy.servers(),
             others.isPresent() ? others.get().catalog().volumes() : Map.of(),
             Map.of(),
             others.isPresent() ? others.get().catalog().reservations() : List.of(),
             List.of(),
-            copy.revocations().orElse(Revocations.NONE),
+            copy.revocations().orElse(RevocationList.NONE),
             isCatalogDown,
             Optional.empty(),
             Optional.empty());
@@ -236,8 +236,8 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
 
   private Reply.CatalogRecords records() throws IOException {
     try {
-      return (Reply.CatalogRecords) catalog.answer(OPERATOR, new Command.ReadCatalog());
-    } catch (RefusedException | InterruptedException e) {
+      return (Reply.CatalogRecords) catalog.handle(OPERATOR, new Command.ReadCatalog());
+    } catch (BackstayException | InterruptedException e) {
       throw new IOException(e);
     }
   }
@@ -253,7 +253,7 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
   }
 
   @Override
-  public String group() {
+  public String groupId() {
     return GROUP;
   }
 
@@ -263,12 +263,12 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
   }
 
   @Override
-  public Servers servers() {
+  public ServerRpc servers() {
     return this;
   }
 
   @Override
-  public Runs runs() throws UnreachableException {
+  public TemporalRunClient runs() throws UnreachableException {
     throw new UnreachableException("no Temporal", null);
   }
 
@@ -278,8 +278,8 @@ public final class Gateways implements Connection, Servers, AutoCloseable {
   }
 
   @Override
-  public Time time() {
-    return time;
+  public Env env() {
+    return env;
   }
 
   @Override

@@ -2,39 +2,39 @@ package io.backstay.host;
 
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.NoOperatorKeyException;
-import io.backstay.client.connection.VolumeRecords;
+import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.status.Diagnosis;
-import io.backstay.client.status.HostFacts;
-import io.backstay.device.OwnDirectory;
-import io.backstay.host.bucket.BucketFiles;
-import io.backstay.host.bucket.BucketSetup;
+import io.backstay.client.status.HostInfo;
+import io.backstay.device.DirectoryOwnerCheck;
+import io.backstay.host.bucket.BucketAdmin;
+import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.connection.LostServers;
-import io.backstay.host.failure.SimulatedFailures;
+import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.DamagedGroupException;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.GroupFiles;
+import io.backstay.host.group.GroupFilesChecker;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.OperatorFiles;
-import io.backstay.host.group.ServerDirectory;
-import io.backstay.host.join.CopiesElsewhere;
-import io.backstay.host.kit.KeptFile;
-import io.backstay.host.supervisor.Group;
-import io.backstay.host.supervisor.LostCatalog;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.join.CatalogCopyFetcher;
+import io.backstay.host.kit.KitSourceFile;
+import io.backstay.host.supervisor.CatalogLossHandler;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessIdentity;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Time;
-import io.backstay.wire.Servers;
+import io.backstay.seam.Env;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.TemporalAccess;
-import io.backstay.worker.TemporalCheck;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalValidator;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -53,29 +53,29 @@ import java.util.function.Consumer;
  * <p>Parameters named {@code say} receive human-readable progress messages, with times in UTC.
  */
 public final class LocalGroup implements Closeable {
-  private final Layout layout;
-  private final Group processes;
-  private final Time time;
+  private final GroupLayout layout;
+  private final GroupController controller;
+  private final Env env;
   private final String start;
   private GroupConnection connection;
 
   /**
    * @param start the command that starts the group, for error messages
    */
-  public LocalGroup(Layout layout, Launch launch, Time time, String start) {
+  public LocalGroup(GroupLayout layout, ProcessLauncher launch, Env env, String start) {
     this.layout = layout;
-    this.processes = new Group(layout, launch, time);
-    this.time = time;
+    this.controller = new GroupController(layout, launch, env);
+    this.env = env;
     this.start = start;
-    this.connection = new GroupConnection(layout, time);
+    this.connection = new GroupConnection(layout, env);
   }
 
   /** The entry point for programs. The directory has the same meaning as {@code --dir}. */
-  public static LocalGroup at(Path directory) {
+  public static LocalGroup of(Path directory) {
     return new LocalGroup(
-        new Layout(directory),
-        Launch.asThisProcess(),
-        Time.system(),
+        new GroupLayout(directory),
+        ProcessLauncher.fromCurrentProcess(),
+        Env.system(),
         "backstay up --dir " + directory);
   }
 
@@ -83,10 +83,10 @@ public final class LocalGroup implements Closeable {
    * The Java API of the running group. The client is valid until this object is closed or is used
    * to start the group.
    *
-   * @throws RefusedException as {@link #running} does
+   * @throws BackstayException as {@link #requireRunning} does
    */
-  public GroupClient client() throws RefusedException, IOException {
-    return client(running());
+  public GroupClient client() throws BackstayException, IOException {
+    return client(requireRunning());
   }
 
   /** Like {@link #client()}, but also works if the group is stopped. */
@@ -104,19 +104,20 @@ public final class LocalGroup implements Closeable {
    * @throws UnreachableException if this host has neither an operator key nor such an archive
    */
   public String prepareReading(String volume, String named)
-      throws RefusedException, IOException, InterruptedException {
-    GroupFile file = running();
-    if (file.isOfFirstHost() || connection().operator().exist()) return named;
+      throws BackstayException, IOException, InterruptedException {
+    GroupFile file = requireRunning();
+    if (file.isFirstHost() || connection().operator().exist()) return named;
     Optional<String> archive =
-        VolumeRecords.find(connection().servers(file), volume).copies().stream()
-            .filter(copy -> file.has(copy) && (named == null || named.equals(copy)))
+        VolumeLookup.find(connection().servers(file), volume).allArchives().stream()
+            .filter(copy -> file.hasServer(copy) && (named == null || named.equals(copy)))
             .findFirst();
     if (archive.isEmpty())
       throw new UnreachableException(
-          "this host has no operator key", new NoOperatorKeyException(file.catalog().host()));
+          "this host has no operator key",
+          new NoOperatorKeyException(file.firstCatalogNode().addressHost()));
     synchronized (this) {
       connection.close();
-      connection = new GroupConnection(layout, time, archive);
+      connection = new GroupConnection(layout, env, archive);
     }
     return archive.get();
   }
@@ -126,13 +127,13 @@ public final class LocalGroup implements Closeable {
     return connection;
   }
 
-  public Layout layout() {
+  public GroupLayout layout() {
     return layout;
   }
 
   /** The processes of the group on this host. */
-  public Group processes() {
-    return processes;
+  public GroupController controller() {
+    return controller;
   }
 
   /**
@@ -142,16 +143,17 @@ public final class LocalGroup implements Closeable {
    * @param volume limits the diagnosis to this volume and the servers; empty for the whole group
    */
   public Diagnosis diagnose(Optional<String> volume)
-      throws RefusedException, IOException, InterruptedException {
-    GroupFiles files = new GroupFiles(layout);
-    List<String> broken = files.broken();
-    if (GroupFiles.stopCommands(broken))
-      return Diagnosis.only(time.now(), HostFacts.damaged(layout.directory().toString(), broken));
-    GroupFile file = read();
+      throws BackstayException, IOException, InterruptedException {
+    GroupFilesChecker files = new GroupFilesChecker(layout);
+    List<String> broken = files.brokenFiles();
+    if (GroupFilesChecker.blocksCommands(broken))
+      return Diagnosis.ofSingleProblem(
+          env.now(), HostInfo.damagedFilesProblem(layout.directory().toString(), broken));
+    GroupFile file = readGroupFile();
     boolean isLost = !LostServers.find(layout, file).names().isEmpty();
-    if (!isLost && isStopped(file)) return Diagnosis.stopped(time.now(), file.group());
+    if (!isLost && isStopped(file)) return Diagnosis.ofStoppedGroup(env.now(), file.group());
     // A repair may have replaced keys and addresses since the last call.
-    try (GroupConnection fresh = new GroupConnection(layout, time)) {
+    try (GroupConnection fresh = new GroupConnection(layout, env)) {
       return fresh.client(file).status().diagnose(volume);
     }
   }
@@ -161,70 +163,74 @@ public final class LocalGroup implements Closeable {
    *
    * @param replaced servers that may start without their lost files
    */
-  public GroupFile up(GroupOptions options, List<String> replaced, Consumer<String> say)
-      throws RefusedException, IOException, InterruptedException {
-    compareCatalog(replaced, say);
+  public GroupFile up(GroupOptions options, List<String> replaced, Consumer<String> onProgress)
+      throws BackstayException, IOException, InterruptedException {
+    compareCatalog(replaced, onProgress);
     for (String server : replaced) {
       requireStopped(server);
-      replace(server, say);
+      replace(server, onProgress);
     }
     close();
     if (options.temporal().isPresent() && !layout.exists())
-      connection().requireFree(options.temporal().get(), options.temporalNamespace());
-    return processes.up(options, connection(), say);
+      connection().requireFreeNamespace(options.temporal().get(), options.temporalNamespace());
+    return controller.up(options, connection(), onProgress);
   }
 
   /**
    * If this whole host was rolled back to a snapshot, only the copies on other hosts reveal that
    * its catalog is stale. So fetch them before the local catalog is started or replaced (rule N1).
    */
-  private void compareCatalog(List<String> replaced, Consumer<String> say)
-      throws IOException, InterruptedException, RefusedException {
-    if (!KeptFile.isWhole(layout.groupFile())) return;
-    GroupFile file = read();
-    String catalog = file.catalog().name();
-    boolean runs = processes.process(catalog).isPresent();
-    if (new LostCatalog(layout, file).usesRaft()) return; // A leader brings it up to date.
-    if (file.hosts().isEmpty() || !file.has(catalog) || (runs && !replaced.contains(catalog)))
+  private void compareCatalog(List<String> replaced, Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
+    if (!KitSourceFile.isIntact(layout.groupFile())) return;
+    GroupFile file = readGroupFile();
+    String catalog = file.firstCatalogNode().name();
+    boolean runs = controller.findProcess(catalog).isPresent();
+    if (new CatalogLossHandler(layout, file).usesRaft()) return; // A leader brings it up to date.
+    if (file.hosts().isEmpty() || !file.hasServer(catalog) || (runs && !replaced.contains(catalog)))
       return;
     try {
-      new CopiesElsewhere(time).fetch(layout);
+      new CatalogCopyFetcher(env).fetch(layout);
     } catch (IOException e) {
-      say.accept(" could not fetch catalog copies from other hosts: " + e.getMessage());
+      onProgress.accept(" could not fetch catalog copies from other hosts: " + e.getMessage());
     }
     // A stale catalog may already be running, if no other host was reachable when it started.
     if (runs
-        && new LostCatalog(layout, file).lookAtFiles().filter(LostCatalog.Lost::isOld).isPresent())
-      processes.kill(catalog);
+        && new CatalogLossHandler(layout, file)
+            .checkFiles()
+            .filter(CatalogLossHandler.Loss::isStale)
+            .isPresent()) controller.kill(catalog);
   }
 
   /** A running server may still be serving clients from open files that are already deleted. */
-  private void requireStopped(String server) throws RefusedException {
-    Optional<ProcessIdentity> process = processes.process(server);
+  private void requireStopped(String server) throws BackstayException {
+    Optional<ProcessIdentity> process = controller.findProcess(server);
     if (process.isEmpty()) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, server + " is still running")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, server + " is still running")
             .attempted("start %s without its files".formatted(server))
             .found(
                 "pid %d, which may still be using the missing files".formatted(process.get().pid()))
             .next("stop the group first: backstay down; then run this command again"));
   }
 
-  private void replace(String lost, Consumer<String> say) throws IOException, RefusedException {
-    GroupFile group = read();
+  private void replace(String lost, Consumer<String> onProgress)
+      throws IOException, BackstayException {
+    GroupFile group = readGroupFile();
     Optional<Role> role =
         group.servers().stream()
             .filter(server -> server.name().equals(lost))
             .map(ServerRecord::role)
             .findFirst();
     if (role.equals(Optional.of(Role.CATALOG))) {
-      LostCatalog catalog = new LostCatalog(layout, group);
-      Optional<Instant> copied = catalog.replace();
+      CatalogLossHandler catalog = new CatalogLossHandler(layout, group);
+      Optional<Instant> copied = catalog.replaceLostFiles();
       if (catalog.usesRaft()) {
-        say.accept("  %s is starting empty, and the catalog's leader will fill it".formatted(lost));
+        onProgress.accept(
+            "  %s is starting empty, and the catalog's leader will fill it".formatted(lost));
         return;
       }
-      say.accept(
+      onProgress.accept(
           copied
               .map(at ->
                   " %s is starting from a copy dated %s; later additions and changes are missing"
@@ -232,21 +238,21 @@ public final class LocalGroup implements Closeable {
               .orElse(" %s is starting empty because no other server has a copy".formatted(lost)));
       return;
     }
-    if (role.filter(ServerDirectory::isOf).isEmpty())
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.UNKNOWN_SERVER,
+    if (role.filter(ServerDirectoryCheck::appliesTo).isEmpty())
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNKNOWN_SERVER,
                   "this host has no storage server, proxy, archive or catalog with that name")
               .attempted("start %s without its files".formatted(lost))
               .next(
                   "run the command on the server's host; 'backstay server list' shows which"
                       + " host that is"));
-    new ServerDirectory(layout, lost)
-        .replace()
-        .ifPresent(aside ->
-            say.accept(
+    new ServerDirectoryCheck(layout, lost)
+        .replaceLost()
+        .ifPresent(quarantined ->
+            onProgress.accept(
                 " the directory of %s contained another server's files; they were moved to %s"
-                    .formatted(lost, aside)));
+                    .formatted(lost, quarantined)));
   }
 
   /**
@@ -254,58 +260,59 @@ public final class LocalGroup implements Closeable {
    *
    * @return the processes that have not exited yet
    */
-  public List<String> remove(String server, Consumer<String> say)
-      throws RefusedException, IOException, InterruptedException {
-    GroupFile file = running();
-    Servers servers = connection().servers(file);
-    if (servers.catalog().server(server).isEmpty() && !file.has(server))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(server))
+  public List<String> removeServer(String server, Consumer<String> onProgress)
+      throws BackstayException, IOException, InterruptedException {
+    GroupFile file = requireRunning();
+    ServerRpc servers = connection().servers(file);
+    if (servers.catalog().server(server).isEmpty() && !file.hasServer(server))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(server))
               .next("to see the group's servers: backstay status"));
     client(file).servers().requireUnused(server);
-    return processes.remove(server, servers, say);
+    return controller.removeServer(server, servers, onProgress);
   }
 
   /** Checks whether a Temporal server meets this group's requirements. Changes nothing. */
-  public List<TemporalCheck.Finding> checkTemporal(TemporalAccess access, String namespace)
-      throws RefusedException, IOException {
-    GroupFile file = read();
-    try (TemporalCheck check =
-        new TemporalCheck(
-            access, namespace, file.group(), OperatorFiles.ofMember(layout, file).ca())) {
+  public List<TemporalValidator.Finding> checkTemporal(
+      TemporalClientConfig access, String namespace) throws BackstayException, IOException {
+    GroupFile file = readGroupFile();
+    try (TemporalValidator check =
+        new TemporalValidator(
+            access, namespace, file.group(), OperatorCredentials.ofMember(layout, file).ca())) {
       return check.run();
     }
   }
 
   /** Ends all simulated failures, and waits long enough for the servers to notice. */
   public void endSimulatedFailures() throws IOException, InterruptedException {
-    layout.simulatedFailures().end();
-    time.sleep(SimulatedFailures.LOOK_EVERY.multipliedBy(2));
+    layout.simulatedFailures().clear();
+    env.sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
   }
 
   /** Closes the connections. Later calls open new ones. */
   @Override
   public synchronized void close() {
     connection.close();
-    connection = new GroupConnection(layout, time);
+    connection = new GroupConnection(layout, env);
   }
 
   /**
    * Reads the description of the group, whether or not it is running.
    *
-   * @throws RefusedException {@code not-found}, or {@code not-authorised} if the directory belongs
+   * @throws BackstayException {@code not-found}, or {@code not-authorised} if the directory belongs
    *     to another user
    */
-  public GroupFile read() throws RefusedException, IOException {
+  public GroupFile readGroupFile() throws BackstayException, IOException {
     String attempted = "find the group in " + layout.directory();
     try {
       GroupFile group = GroupFile.read(layout);
-      OwnDirectory.require(layout.directory());
+      DirectoryOwnerCheck.requireSecure(layout.directory());
       return group;
     } catch (NoSuchFileException e) {
-      if (!new GroupFiles(layout).isNew()) throw damaged(attempted, "no " + layout.groupFile());
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "there is no group here")
+      if (!new GroupFilesChecker(layout).isNewGroup())
+        throw damagedError(attempted, "no " + layout.groupFile());
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no group here")
               .attempted(attempted)
               .found("no " + layout.groupFile())
               .next(
@@ -313,23 +320,23 @@ public final class LocalGroup implements Closeable {
                       + start
                       + "; or specify another directory with --dir or BACKSTAY_DIR"));
     } catch (AccessDeniedException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_AUTHORISED, "permission denied")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "permission denied")
               .attempted(attempted)
               .found(
                   "%s does not have permission to read %s"
                       .formatted(System.getProperty("user.name"), layout.groupFile()))
               .next("run the command as " + owner() + ", or specify another directory with --dir"));
     } catch (UnsupportedFormatException e) {
-      throw new RefusedException(e.refusal().attempted(attempted));
+      throw new BackstayException(e.error().attempted(attempted));
     } catch (DamagedGroupException e) {
-      throw damaged(attempted, e.getMessage());
+      throw damagedError(attempted, e.getMessage());
     }
   }
 
-  private RefusedException damaged(String attempted, String found) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.CORRUPT, "the group's configuration file is missing or damaged")
+  private BackstayException damagedError(String attempted, String found) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.CORRUPT, "the group's configuration file is missing or damaged")
             .attempted(attempted)
             .found(found)
             .next(
@@ -340,12 +347,12 @@ public final class LocalGroup implements Closeable {
   /**
    * Returns the group if at least one of its processes is running.
    *
-   * @throws RefusedException {@code unreachable} if it is stopped; see also {@link #read}
+   * @throws BackstayException {@code unreachable} if it is stopped; see also {@link #readGroupFile}
    */
-  public GroupFile running() throws RefusedException, IOException {
-    GroupFile file = read();
+  public GroupFile requireRunning() throws BackstayException, IOException {
+    GroupFile file = readGroupFile();
     if (!isStopped(file)) return file;
-    throw new RefusedException(stopped());
+    throw new BackstayException(stoppedError());
   }
 
   /**
@@ -354,26 +361,26 @@ public final class LocalGroup implements Closeable {
    * operator's host, which runs no servers.
    */
   public boolean isStopped(GroupFile file) {
-    return !file.isOfOperator()
-        && !processes.lives(file)
-        && !GroupConnection.listens(file.catalog().address());
+    return !file.isOperatorHost()
+        && !controller.isRunning(file)
+        && !GroupConnection.isListening(file.firstCatalogNode().address());
   }
 
   /** Whether this is another host, and the first host's catalog node does not answer. */
-  public boolean isFirstHostLost() throws RefusedException, IOException, InterruptedException {
-    GroupFile file = read();
-    if (file.isOfFirstHost()) return false;
+  public boolean isFirstHostLost() throws BackstayException, IOException, InterruptedException {
+    GroupFile file = readGroupFile();
+    if (file.isFirstHost()) return false;
     try {
-      connection().requireReachable(file, file.catalog());
+      connection().requireReachable(file, file.firstCatalogNode());
       return false;
     } catch (UnreachableException e) {
       return true;
     }
   }
 
-  public Refusal stopped() {
-    return Refusal.of(
-            RefusalCode.UNREACHABLE,
+  public ErrorInfo stoppedError() {
+    return ErrorInfo.of(
+            ErrorCode.UNREACHABLE,
             "the group in %s is stopped; start it with: %s".formatted(layout.directory(), start))
         .next(start);
   }
@@ -390,15 +397,15 @@ public final class LocalGroup implements Closeable {
   }
 
   /** Adds, changes and removes buckets. Only the first host can do that. */
-  public BucketSetup buckets() throws RefusedException, IOException {
-    GroupFile file = running();
-    if (file.isOfFirstHost() && Files.isDirectory(layout.authority()))
-      return new BucketSetup(layout, connection().servers(file), time);
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+  public BucketAdmin buckets() throws BackstayException, IOException {
+    GroupFile file = requireRunning();
+    if (file.isFirstHost() && Files.isDirectory(layout.caDirectory()))
+      return new BucketAdmin(layout, connection().servers(file), env);
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "a bucket's key belongs in the recovery kit, which only the first host can write")
-            .next("run this command on " + file.catalog().host()));
+            .next("run this command on " + file.firstCatalogNode().addressHost()));
   }
 
   /**
@@ -407,9 +414,10 @@ public final class LocalGroup implements Closeable {
    *
    * @return false if this host has no such settings
    */
-  public boolean shareBuckets() throws RefusedException, IOException, InterruptedException {
-    if (!new BucketFiles(layout).exist() || isStopped(read())) return false;
-    new BucketSetup(layout, connection().servers(read()), time).share();
+  public boolean distributeBucketSettings()
+      throws BackstayException, IOException, InterruptedException {
+    if (!new BucketSettingsStore(layout).hasBuckets() || isStopped(readGroupFile())) return false;
+    new BucketAdmin(layout, connection().servers(readGroupFile()), env).distributeSettings();
     return true;
   }
 }

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.host.connection.LostServers;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.ServerDirectory;
-import io.backstay.host.group.Setup;
-import io.backstay.host.join.InvitationLine;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.join.InvitationCode;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -29,9 +29,9 @@ class OlderFormatsIT {
   @Test
   void anOlderGroupIsNotStartedOrRepaired() throws Exception {
     Path file = Files.writeString(directory.resolve("group.json"), "{\"format\": 1}");
-    try (LocalGroup group = LocalGroup.at(directory)) {
+    try (LocalGroup group = LocalGroup.of(directory)) {
       assertThatThrownBy(() -> group.up(GroupOptions.DEFAULT, List.of(), _ -> {}))
-          .isInstanceOf(RefusedException.class)
+          .isInstanceOf(BackstayException.class)
           .hasMessageContaining(REFUSED);
     }
     assertThat(directory.toFile().list()).containsExactly("group.json");
@@ -41,10 +41,10 @@ class OlderFormatsIT {
   @ParameterizedTest
   @ValueSource(strings = {"a0", "c0"})
   void anOlderDiskIsNotAdoptedOrReplaced(String server) throws Exception {
-    Layout layout = new Layout(directory);
+    GroupLayout layout = new GroupLayout(directory);
     GroupFile file;
-    try (Setup setup = new Setup(layout, Time.system())) {
-      file = setup.make(GroupOptions.DEFAULT);
+    try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
+      file = setup.create(GroupOptions.DEFAULT);
     }
     Path disk = Files.createDirectories(layout.serverDirectory(server));
     String identity =
@@ -52,9 +52,10 @@ class OlderFormatsIT {
             .formatted(server);
     Files.writeString(disk.resolve("identity"), identity);
 
-    assertThatThrownBy(new ServerDirectory(layout, server)::claim).hasMessageContaining(REFUSED);
+    assertThatThrownBy(new ServerDirectoryCheck(layout, server)::claim)
+        .hasMessageContaining(REFUSED);
     assertThat(LostServers.find(layout, file).names()).isEmpty();
-    try (LocalGroup group = LocalGroup.at(directory)) {
+    try (LocalGroup group = LocalGroup.of(directory)) {
       assertThatThrownBy(() -> group.up(GroupOptions.DEFAULT, List.of(server), _ -> {}))
           .hasMessageContaining(REFUSED);
     }
@@ -64,8 +65,8 @@ class OlderFormatsIT {
 
   @Test
   void anOlderInvitationIsRefusedButStillRecognizedAsASecret() {
-    assertThatThrownBy(() -> InvitationLine.parse("bk1.eyJob3N0Ijoi"))
+    assertThatThrownBy(() -> InvitationCode.parse("bk1.eyJob3N0Ijoi"))
         .hasMessageContaining(REFUSED);
-    assertThat(InvitationLine.isOne("bk1.eyJob3N0Ijoi")).isTrue();
+    assertThat(InvitationCode.looksLikeInvitation("bk1.eyJob3N0Ijoi")).isTrue();
   }
 }

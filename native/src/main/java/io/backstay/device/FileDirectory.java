@@ -1,10 +1,10 @@
 package io.backstay.device;
 
-import io.backstay.device.DirectDevice.Access;
+import io.backstay.device.DirectIoDevice.Access;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,19 +52,19 @@ public final class FileDirectory implements Directory {
       return Files.readAttributes(path, BasicFileAttributes.class).fileKey();
     }
 
-    void requireSame() throws IOException {
+    void requireNotReplaced() throws IOException {
       if (!key(path).equals(key))
         throw new IOException(path + " was replaced by another directory while it was in use");
     }
   }
 
   /** Opens a directory, durably creating it and its parents if they are missing. */
-  public static FileDirectory at(Path path) throws IOException {
+  public static FileDirectory openOrCreate(Path path) throws IOException {
     Path absolute = path.toAbsolutePath();
     if (!Files.isDirectory(absolute)) {
       Path parent = absolute.getParent();
       if (parent == null) throw new NotDirectoryException(absolute.toString());
-      at(parent);
+      openOrCreate(parent);
       make(absolute);
       LinuxFile.syncDirectory(parent.toString());
     }
@@ -72,7 +72,7 @@ public final class FileDirectory implements Directory {
   }
 
   /** Opens a directory without creating anything. Empty if it is missing, or is a link. */
-  static Optional<Directory> existing(Path path) throws IOException {
+  static Optional<Directory> openIfExists(Path path) throws IOException {
     try {
       BasicFileAttributes found =
           Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
@@ -88,8 +88,8 @@ public final class FileDirectory implements Directory {
    *
    * @throws IOException if it was replaced, moved or deleted
    */
-  public void requireSame() throws IOException {
-    root.requireSame();
+  public void requireNotReplaced() throws IOException {
+    root.requireNotReplaced();
   }
 
   @Override
@@ -99,7 +99,7 @@ public final class FileDirectory implements Directory {
 
   @Override
   public Directory child(String name) throws IOException {
-    root.requireSame();
+    root.requireNotReplaced();
     Path child = pathOf(name);
     make(child);
     return new FileDirectory(child, root);
@@ -123,7 +123,7 @@ public final class FileDirectory implements Directory {
   }
 
   @Override
-  public boolean has(String name) {
+  public boolean exists(String name) {
     return Files.exists(pathOf(name), LinkOption.NOFOLLOW_LINKS);
   }
 
@@ -134,7 +134,7 @@ public final class FileDirectory implements Directory {
 
   @Override
   public byte[] read(String name) throws IOException {
-    try (LinuxFile file = openFile(name, Linux.O_RDONLY)) {
+    try (LinuxFile file = openFile(name, Syscalls.O_RDONLY)) {
       long sizeBytes = file.sizeBytes();
       if (sizeBytes > READ_BYTES_MAX) {
         throw new IOException(
@@ -151,9 +151,9 @@ public final class FileDirectory implements Directory {
   }
 
   @Override
-  public AppendFile append(String name) throws IOException {
-    root.requireSame();
-    LinuxFile file = openFile(name, Linux.O_RDWR | Linux.O_CREAT);
+  public AppendFile openForAppend(String name) throws IOException {
+    root.requireNotReplaced();
+    LinuxFile file = openFile(name, Syscalls.O_RDWR | Syscalls.O_CREAT);
     try {
       return new LinuxAppendFile(file);
     } catch (IOException e) {
@@ -164,12 +164,12 @@ public final class FileDirectory implements Directory {
 
   @Override
   public BlockDevice createDevice(String name, long sizeBytes) throws IOException {
-    root.requireSame();
+    root.requireNotReplaced();
     Path at = pathOf(name);
     if (Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS))
       throw new FileAlreadyExistsException(at.toString(), null, "it is a directory");
     Files.deleteIfExists(at);
-    LinuxFile file = openFile(name, Linux.O_RDWR | Linux.O_CREAT | Linux.O_EXCL);
+    LinuxFile file = openFile(name, Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL);
     try {
       // An empty file needs no flush: its length cannot change in a crash.
       if (sizeBytes > 0) {
@@ -180,34 +180,34 @@ public final class FileDirectory implements Directory {
       file.close();
       throw e;
     }
-    return DirectDevice.over(file, FileKind.FILE, Access.WRITABLE);
+    return DirectIoDevice.wrap(file, FileKind.FILE, Access.WRITABLE);
   }
 
   @Override
   public BlockDevice openDevice(String name) throws IOException {
-    return DirectDevice.over(openFile(name, Linux.O_RDWR), FileKind.FILE, Access.WRITABLE);
+    return DirectIoDevice.wrap(openFile(name, Syscalls.O_RDWR), FileKind.FILE, Access.WRITABLE);
   }
 
   @Override
   public void rename(String from, String to) throws IOException {
-    root.requireSame();
+    root.requireNotReplaced();
     Path target = pathOf(to);
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS))
       throw new FileAlreadyExistsException(target.toString(), null, "it is a directory");
     try {
       Files.move(pathOf(from), target, StandardCopyOption.ATOMIC_MOVE);
     } catch (FileSystemException e) {
-      throw orNoSpace(e);
+      throw translateNoSpace(e);
     }
   }
 
   @Override
   public void delete(String name) throws IOException {
-    root.requireSame();
+    root.requireNotReplaced();
     try {
       delete(pathOf(name));
     } catch (FileSystemException e) {
-      throw orNoSpace(e);
+      throw translateNoSpace(e);
     }
   }
 
@@ -218,7 +218,7 @@ public final class FileDirectory implements Directory {
 
   @Override
   public long usableBytes() throws IOException {
-    // This is faster than FileStore, which reads the table of all mounts.
+    // This is faster than FileCatalogStore, which reads the table of all mounts.
     if (!Files.isDirectory(path)) throw new NoSuchFileException(path.toString());
     return path.toFile().getUsableSpace();
   }
@@ -230,13 +230,13 @@ public final class FileDirectory implements Directory {
   }
 
   @Override
-  public Optional<Inodes> inodes() throws IOException {
+  public Optional<InodeCounts> inodes() throws IOException {
     long[] freeAndTotal = new long[2];
-    long result = Linux.inodes(path.toString(), freeAndTotal);
+    long result = Syscalls.readInodeCounts(path.toString(), freeAndTotal);
     if (result < 0)
       throw new IOException(
-          "cannot count the inodes of %s: %s".formatted(path, Linux.errorText((int) -result)));
-    return Optional.of(new Inodes(freeAndTotal[0], freeAndTotal[1]))
+          "cannot count the inodes of %s: %s".formatted(path, Syscalls.errorText((int) -result)));
+    return Optional.of(new InodeCounts(freeAndTotal[0], freeAndTotal[1]))
         .filter(inodes -> inodes.total() > 0);
   }
 
@@ -246,12 +246,12 @@ public final class FileDirectory implements Directory {
   }
 
   private Path pathOf(String name) {
-    return path.resolve(Directory.requireName(name));
+    return path.resolve(Directory.requireValidName(name));
   }
 
   /** Never follows a link, because root also writes to other users' directories (rule U5). */
   private LinuxFile openFile(String name, int flags) throws IOException {
-    LinuxFile file = LinuxFile.open(pathOf(name).toString(), flags | Linux.O_NOFOLLOW);
+    LinuxFile file = LinuxFile.open(pathOf(name).toString(), flags | Syscalls.O_NOFOLLOW);
     try {
       FileKind.of(file);
       return file;
@@ -269,11 +269,11 @@ public final class FileDirectory implements Directory {
     } catch (FileAlreadyExistsException e) {
       if (!Files.isDirectory(directory)) throw new NotDirectoryException(directory.toString());
     } catch (FileSystemException e) {
-      throw orNoSpace(e);
+      throw translateNoSpace(e);
     }
   }
 
-  private static IOException orNoSpace(FileSystemException e) {
+  private static IOException translateNoSpace(FileSystemException e) {
     return LinuxFile.isNoSpace(e) ? new NoSpaceException(e.getMessage(), e) : e;
   }
 

@@ -2,10 +2,10 @@ package io.backstay.device;
 
 import com.sun.jna.Native;
 import com.sun.jna.NativeLibrary;
-import io.backstay.model.PoolScheme;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErasureScheme;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.ErasureCode;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
@@ -29,23 +29,23 @@ public final class IsalErasureCode implements ErasureCode {
   /** One row for each shard, with the coefficients that compute it from the data shards. */
   private final byte[] matrix;
 
-  private final Map<Pattern, byte[]> tables = new ConcurrentHashMap<>();
+  private final Map<ErasurePattern, byte[]> tables = new ConcurrentHashMap<>();
 
   /** The sources as a set of bits, and the targets in their order, with five bits each. */
-  private record Pattern(int sourceBits, long targets) {
-    static Pattern of(int[] sources, int[] targets) {
+  private record ErasurePattern(int sourceBits, long targets) {
+    static ErasurePattern of(int[] sources, int[] targets) {
       int sourceBits = 0;
       for (int source : sources) sourceBits |= 1 << source;
       long packed = 1;
       for (int target : targets) packed = packed << 5 | target;
-      return new Pattern(sourceBits, packed);
+      return new ErasurePattern(sourceBits, packed);
     }
   }
 
   @SuppressWarnings("MemberName") // JNA looks up each C function by method name
-  private static final class C {
+  private static final class LibIsal {
     static {
-      Native.register(C.class, NativeLibrary.getInstance(LIBRARY));
+      Native.register(LibIsal.class, NativeLibrary.getInstance(LIBRARY));
     }
 
     static native void gf_gen_cauchy1_matrix(byte[] matrix, int rows, int columns);
@@ -60,23 +60,23 @@ public final class IsalErasureCode implements ErasureCode {
         int length, int columns, int rows, byte[] tables, long[] sources, long[] targets);
   }
 
-  private IsalErasureCode(PoolScheme scheme) {
+  private IsalErasureCode(ErasureScheme scheme) {
     this.data = scheme.data();
-    this.matrix = new byte[scheme.shards() * data];
-    C.gf_gen_cauchy1_matrix(matrix, scheme.shards(), data);
+    this.matrix = new byte[scheme.shardCount() * data];
+    LibIsal.gf_gen_cauchy1_matrix(matrix, scheme.shardCount(), data);
   }
 
   /**
    * Loads the library.
    *
-   * @throws RefusedException if it is not installed
+   * @throws BackstayException if it is not installed
    */
-  public static IsalErasureCode of(PoolScheme scheme) throws RefusedException {
+  public static IsalErasureCode of(ErasureScheme scheme) throws BackstayException {
     try {
       return new IsalErasureCode(scheme);
     } catch (UnsatisfiedLinkError | NoClassDefFoundError e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.OTHER, "a pool of disks needs the library ISA-L")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.OTHER, "a pool of disks needs the library ISA-L")
               .attempted("load " + LIBRARY)
               .found("it is not installed")
               .next("install the library; on Debian and Ubuntu: apt install libisal2"));
@@ -89,7 +89,7 @@ public final class IsalErasureCode implements ErasureCode {
       throw new IllegalArgumentException(
           "%d sources are needed, not %s".formatted(data, Arrays.toString(sources)));
     if (targets.length == 0 || length == 0) return;
-    C.ec_encode_data(
+    LibIsal.ec_encode_data(
         length,
         data,
         targets.length,
@@ -113,7 +113,8 @@ public final class IsalErasureCode implements ErasureCode {
 
   private byte[] tablesFor(int[] sources, int[] targets) {
     if (tables.size() > PATTERNS_MAX) tables.clear();
-    return tables.computeIfAbsent(Pattern.of(sources, targets), _ -> newTables(sources, targets));
+    return tables.computeIfAbsent(
+        ErasurePattern.of(sources, targets), _ -> newTables(sources, targets));
   }
 
   /** The inverse of the sources' rows gives the data, and a target's row turns that into it. */
@@ -122,16 +123,16 @@ public final class IsalErasureCode implements ErasureCode {
     for (int i = 0; i < data; i++)
       System.arraycopy(matrix, sources[i] * data, rows, i * data, data);
     byte[] inverse = new byte[data * data];
-    if (C.gf_invert_matrix(rows, inverse, data) != 0)
+    if (LibIsal.gf_invert_matrix(rows, inverse, data) != 0)
       throw new IllegalArgumentException("the sources repeat: " + Arrays.toString(sources));
     byte[] coefficients = new byte[targets.length * data];
     for (int row = 0; row < targets.length; row++)
       for (int column = 0; column < data; column++)
         for (int i = 0; i < data; i++)
           coefficients[row * data + column] ^=
-              C.gf_mul(matrix[targets[row] * data + i], inverse[i * data + column]);
+              LibIsal.gf_mul(matrix[targets[row] * data + i], inverse[i * data + column]);
     byte[] expanded = new byte[coefficients.length * TABLE_BYTES];
-    C.ec_init_tables(data, targets.length, coefficients, expanded);
+    LibIsal.ec_init_tables(data, targets.length, coefficients, expanded);
     return expanded;
   }
 }

@@ -25,7 +25,7 @@ public record KernelDisk(String name) {
   private static final List<Integer> COMPLETED_COLUMNS = List.of(0, 4, 11, 15);
 
   public static List<KernelDisk> all() throws IOException {
-    return LinuxStacks.list(DISKS).stream()
+    return DeviceStackResolver.list(DISKS).stream()
         .map(directory -> new KernelDisk(directory.getFileName().toString()))
         .toList();
   }
@@ -71,14 +71,14 @@ public record KernelDisk(String name) {
   }
 
   /** Writes an attribute, such as "queue/io_timeout". */
-  public void set(String attribute, String value) throws IOException {
+  public void writeAttribute(String attribute, String value) throws IOException {
     Files.writeString(DISKS.resolve(name).resolve(attribute), value);
   }
 
   /** The directories in /sys of the disk and of its partitions. */
-  List<Path> parts() throws IOException {
+  List<Path> sysfsDirectories() throws IOException {
     List<Path> parts = new ArrayList<>(List.of(DISKS.resolve(name)));
-    for (Path entry : LinuxStacks.list(DISKS.resolve(name)))
+    for (Path entry : DeviceStackResolver.list(DISKS.resolve(name)))
       if (Files.exists(entry.resolve("partition"))) parts.add(entry);
     return parts;
   }
@@ -88,6 +88,6 @@ public record KernelDisk(String name) {
   }
 
   private String read(String attribute) throws IOException {
-    return LinuxStacks.text(DISKS.resolve(name).resolve(attribute));
+    return DeviceStackResolver.text(DISKS.resolve(name).resolve(attribute));
   }
 }

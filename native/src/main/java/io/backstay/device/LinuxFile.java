@@ -36,10 +36,16 @@ final class LinuxFile implements Closeable {
   /** Errors caused by the file or file system, which a retry will not fix. */
   private static final List<Integer> UNUSABLE =
       List.of(
-          Linux.ENOTDIR, Linux.EISDIR, Linux.EFBIG, Linux.EROFS, Linux.ENAMETOOLONG, Linux.ELOOP);
+          Syscalls.ENOTDIR,
+          Syscalls.EISDIR,
+          Syscalls.EFBIG,
+          Syscalls.EROFS,
+          Syscalls.ENAMETOOLONG,
+          Syscalls.ELOOP);
 
   /** Without O_NONBLOCK, opening a named pipe would block forever. Files and devices ignore it. */
-  private static final int ALWAYS = Linux.O_CLOEXEC | Linux.O_NOCTTY | Linux.O_NONBLOCK;
+  private static final int COMMON_FLAGS =
+      Syscalls.O_CLOEXEC | Syscalls.O_NOCTTY | Syscalls.O_NONBLOCK;
 
   private static final int OWNER_ONLY = 0600;
 
@@ -67,9 +73,9 @@ final class LinuxFile implements Closeable {
 
   /** Like {@link #open(String, int)}, with another path for error messages. */
   static LinuxFile open(String path, int flags, String description) throws IOException {
-    return NativeThreads.call(() -> {
-      long result = uninterrupted(() -> Linux.open(path, flags | ALWAYS, OWNER_ONLY));
-      return new LinuxFile(description, (int) checked("open", description, result));
+    return NativeCallExecutor.call(() -> {
+      long result = retryOnEintr(() -> Syscalls.open(path, flags | COMMON_FLAGS, OWNER_ONLY));
+      return new LinuxFile(description, (int) checkResult("open", description, result));
     });
   }
 
@@ -77,31 +83,33 @@ final class LinuxFile implements Closeable {
    * Opens a file for writing. Unlike {@link #open}, fails if a path component has become a symbolic
    * link (rule U5).
    *
-   * @param real the path as resolved by {@link TrustedLinks}
+   * @param real the path as resolved by {@link SafeLinkResolver}
    */
   static LinuxFile openToWrite(Path real, int flags) throws IOException {
     String path = real.toString();
-    return NativeThreads.call(() -> {
-      long result = uninterrupted(() -> Linux.openWithoutLinks(path, flags | ALWAYS, OWNER_ONLY));
-      if (result == -Linux.ENOSYS) return open(path, flags | Linux.O_NOFOLLOW);
-      return new LinuxFile(path, (int) checked("open", path, result));
+    return NativeCallExecutor.call(() -> {
+      long result =
+          retryOnEintr(() -> Syscalls.openWithoutLinks(path, flags | COMMON_FLAGS, OWNER_ONLY));
+      if (result == -Syscalls.ENOSYS) return open(path, flags | Syscalls.O_NOFOLLOW);
+      return new LinuxFile(path, (int) checkResult("open", path, result));
     });
   }
 
   /** Opens a new unnamed file for reading and writing. Fails if the file system lacks support. */
-  static LinuxFile openNameless(String directory, String description) throws IOException {
-    return NativeThreads.call(
-        () -> new LinuxFile(description, (int) opened(directory, Linux.O_RDWR | Linux.O_TMPFILE)));
+  static LinuxFile openUnnamed(String directory, String description) throws IOException {
+    return NativeCallExecutor.call(() ->
+        new LinuxFile(
+            description, (int) openDescriptor(directory, Syscalls.O_RDWR | Syscalls.O_TMPFILE)));
   }
 
   /**
    * Renames a file; fails if the new name exists. The rename is durable after a directory fsync.
    */
-  static void renameToNew(String from, String to) throws IOException {
-    NativeThreads.call(() -> {
-      long result = uninterrupted(() -> Linux.renameToNew(from, to));
-      if (result != -Linux.EINVAL && result != -Linux.ENOSYS)
-        return checked("rename " + from + " to", to, result);
+  static void renameNoReplace(String from, String to) throws IOException {
+    NativeCallExecutor.call(() -> {
+      long result = retryOnEintr(() -> Syscalls.renameNoReplace(from, to));
+      if (result != -Syscalls.EINVAL && result != -Syscalls.ENOSYS)
+        return checkResult("rename " + from + " to", to, result);
       // Fall back to link and delete, which also never replaces an existing file.
       Files.createLink(Path.of(to), Path.of(from));
       Files.delete(Path.of(from));
@@ -110,22 +118,23 @@ final class LinuxFile implements Closeable {
   }
 
   static void syncDirectory(String path) throws IOException {
-    try (LinuxFile directory = open(path, Linux.O_RDONLY)) {
-      directory.call("sync directory", () -> Linux.fsync(directory.fd));
+    try (LinuxFile directory = open(path, Syscalls.O_RDONLY)) {
+      directory.call("sync directory", () -> Syscalls.fsync(directory.fd));
     }
   }
 
   /** Whether the JDK's exception means a full disk. The exception has a message but no errno. */
   static boolean isNoSpace(IOException e) {
     String text = e instanceof FileSystemException f ? f.getReason() : e.getMessage();
-    return Linux.errorText(Linux.ENOSPC).equals(text) || Linux.errorText(Linux.EDQUOT).equals(text);
+    return Syscalls.errorText(Syscalls.ENOSPC).equals(text)
+        || Syscalls.errorText(Syscalls.EDQUOT).equals(text);
   }
 
   /** Whether the JDK's exception means that the path can never be used. */
   static boolean isUnusable(FileSystemException e) {
     // Match by prefix, because the message for ELOOP is longer.
     String reason = String.valueOf(e.getReason());
-    return UNUSABLE.stream().anyMatch(errno -> reason.startsWith(Linux.errorText(errno)));
+    return UNUSABLE.stream().anyMatch(errno -> reason.startsWith(Syscalls.errorText(errno)));
   }
 
   String path() {
@@ -134,7 +143,7 @@ final class LinuxFile implements Closeable {
 
   /** Maps the start of the file over an existing mapping. Returns the address or -errno. */
   long map(long address, int bytes) throws IOException {
-    return quietly(() -> Linux.mmap(address, bytes, Linux.MAP_SHARED_FIXED, fd));
+    return callUnchecked(() -> Syscalls.mmap(address, bytes, Syscalls.MAP_SHARED_FIXED, fd));
   }
 
   /** A path through which this file can be reopened, even if it has no name. */
@@ -143,49 +152,51 @@ final class LinuxFile implements Closeable {
   }
 
   /** Whether the file belongs to the user of this process and has only one hard link. */
-  boolean isOwnersOnly() throws IOException {
+  boolean isExclusivelyOwned() throws IOException {
     Map<String, Object> found = Files.readAttributes(Path.of(pathOfDescriptor()), "unix:uid,nlink");
-    return (int) found.get("uid") == TrustedLinks.user() && (int) found.get("nlink") == 1;
+    return (int) found.get("uid") == SafeLinkResolver.user() && (int) found.get("nlink") == 1;
   }
 
   long sizeBytes() throws IOException {
-    return call("find the size of", () -> Linux.lseek(fd, 0, Linux.SEEK_END));
+    return call("find the size of", () -> Syscalls.lseek(fd, 0, Syscalls.SEEK_END));
   }
 
   void resize(long sizeBytes) throws IOException {
-    call("set the size (%d bytes) of".formatted(sizeBytes), () -> Linux.ftruncate(fd, sizeBytes));
+    call(
+        "set the size (%d bytes) of".formatted(sizeBytes), () -> Syscalls.ftruncate(fd, sizeBytes));
   }
 
   /** Makes the data and the size durable. */
   void flush() throws IOException {
-    call("flush", () -> Linux.fdatasync(fd));
+    call("flush", () -> Syscalls.fdatasync(fd));
   }
 
   /**
    * Asks the kernel to start writeback of a range. Errors are ignored: nothing is durable before
    * {@link #flush}, which reports any errors (rule L3).
    */
-  void beginWriting(long offset, long lengthBytes) throws IOException {
-    quietly(() -> Linux.syncFileRange(fd, offset, lengthBytes, Linux.SYNC_FILE_RANGE_WRITE));
+  void startWriteback(long offset, long lengthBytes) throws IOException {
+    callUnchecked(
+        () -> Syscalls.syncFileRange(fd, offset, lengthBytes, Syscalls.SYNC_FILE_RANGE_WRITE));
   }
 
   long fragmentBytes() throws IOException {
-    return call("find the block size of", () -> Linux.fragmentBytes(fd));
+    return call("find the block size of", () -> Syscalls.fragmentBytes(fd));
   }
 
   /** Logical sector size. Only for a block device. */
   long sectorBytes() throws IOException {
-    return call("find the sector size of", () -> Linux.ioctlInt(fd, Linux.BLKSSZGET));
+    return call("find the sector size of", () -> Syscalls.ioctlInt(fd, Syscalls.BLKSSZGET));
   }
 
   /**
    * Takes an exclusive lock, which is released when the file is closed. Returns false if another
    * open file, in any process, holds the lock.
    */
-  boolean lockAlone() throws IOException {
-    long result = quietly(() -> Linux.flock(fd, Linux.LOCK_EX | Linux.LOCK_NB));
-    if (result == -Linux.EAGAIN) return false;
-    checked("lock", result);
+  boolean tryLockExclusive() throws IOException {
+    long result = callUnchecked(() -> Syscalls.flock(fd, Syscalls.LOCK_EX | Syscalls.LOCK_NB));
+    if (result == -Syscalls.EAGAIN) return false;
+    checkResult("lock", result);
     return true;
   }
 
@@ -193,10 +204,10 @@ final class LinuxFile implements Closeable {
    * Whether a process has the file open for writing. This file must be open read-only. Empty if the
    * file system cannot tell.
    */
-  Optional<Boolean> isWritten() throws IOException {
-    long result = quietly(() -> Linux.leaseForReading(fd));
+  Optional<Boolean> hasWriter() throws IOException {
+    long result = callUnchecked(() -> Syscalls.acquireReadLease(fd));
     if (result == 0) return Optional.of(false);
-    return result == -Linux.EAGAIN ? Optional.of(true) : Optional.empty();
+    return result == -Syscalls.EAGAIN ? Optional.of(true) : Optional.empty();
   }
 
   /**
@@ -206,22 +217,22 @@ final class LinuxFile implements Closeable {
    * @return false if another open file holds these locks or forbids writes; otherwise true, even if
    *     the file system does not support such locks
    */
-  boolean lockAsDisk() throws IOException {
-    for (long at : DiskLocks.TAKEN) {
-      long result = quietly(() -> Linux.lockByte(fd, at));
-      if (result < 0) return result != -Linux.EAGAIN;
+  boolean tryLockAsQemuImage() throws IOException {
+    for (long at : QemuImageLocks.TAKEN) {
+      long result = callUnchecked(() -> Syscalls.lockByte(fd, at));
+      if (result < 0) return result != -Syscalls.EAGAIN;
     }
-    for (long at : DiskLocks.EXCLUDED)
-      if (quietly(() -> Linux.isAnyLocked(fd, at, 1)) > 0) return false;
-    return quietly(() -> Linux.isLockedAlone(fd)) <= 0;
+    for (long at : QemuImageLocks.EXCLUDED)
+      if (callUnchecked(() -> Syscalls.isAnyLocked(fd, at, 1)) > 0) return false;
+    return callUnchecked(() -> Syscalls.isLockedExclusively(fd)) <= 0;
   }
 
   /** Fills the buffer from the page cache. False on a miss, or if the file system cannot tell. */
-  boolean readNow(long offset, ByteBuffer into) throws IOException {
+  boolean readCached(long offset, ByteBuffer into) throws IOException {
     closing.readLock().lock();
     try {
       if (closed) throw new IOException("cannot use " + path + ": it is closed");
-      long got = Linux.readNow(fd, into, offset);
+      long got = Syscalls.readCached(fd, into, offset);
       if (got < into.remaining()) return false;
       into.position(into.limit());
       return true;
@@ -231,7 +242,9 @@ final class LinuxFile implements Closeable {
   }
 
   void allocate(long sizeBytes) throws IOException {
-    call("allocate %d bytes for".formatted(sizeBytes), () -> Linux.fallocate(fd, 0, 0, sizeBytes));
+    call(
+        "allocate %d bytes for".formatted(sizeBytes),
+        () -> Syscalls.fallocate(fd, 0, 0, sizeBytes));
   }
 
   /** Reads some bytes. Returns 0 at the end of the file. */
@@ -241,7 +254,7 @@ final class LinuxFile implements Closeable {
         (int)
             call(
                 "read %d bytes at offset %d of".formatted(piece.remaining(), offset),
-                () -> Linux.pread(fd, piece, offset));
+                () -> Syscalls.pread(fd, piece, offset));
     into.position(into.position() + got);
     return got;
   }
@@ -266,20 +279,20 @@ final class LinuxFile implements Closeable {
   }
 
   /** The first data byte at or after the offset; if none, the {@code otherwise} argument. */
-  long nextData(long offset, long otherwise) throws IOException {
-    long result = quietly(() -> Linux.lseek(fd, offset, Linux.SEEK_DATA));
-    if (result == -Linux.ENXIO) return otherwise;
-    return result == -Linux.EINVAL || result == -Linux.EOPNOTSUPP
+  long nextDataOffset(long offset, long otherwise) throws IOException {
+    long result = callUnchecked(() -> Syscalls.lseek(fd, offset, Syscalls.SEEK_DATA));
+    if (result == -Syscalls.ENXIO) return otherwise;
+    return result == -Syscalls.EINVAL || result == -Syscalls.EOPNOTSUPP
         ? offset
-        : checked("look for data at offset %d of".formatted(offset), result);
+        : checkResult("look for data at offset %d of".formatted(offset), result);
   }
 
   /** Makes this file a reflink clone of another. False if the file system does not support this. */
-  boolean cloneOf(LinuxFile source) throws IOException {
+  boolean reflinkFrom(LinuxFile source) throws IOException {
     source.closing.readLock().lock();
     try {
       if (source.closed) throw new IOException("cannot clone " + source.path + ": it is closed");
-      return quietly(() -> Linux.ioctlNumber(fd, Linux.FICLONE, source.fd)) == 0;
+      return callUnchecked(() -> Syscalls.ioctlNumber(fd, Syscalls.FICLONE, source.fd)) == 0;
     } finally {
       source.closing.readLock().unlock();
     }
@@ -293,7 +306,7 @@ final class LinuxFile implements Closeable {
       if (closed) return;
       closed = true;
       // Linux frees the descriptor even if close fails, so close is never retried.
-      NativeThreads.call(() -> checked("close", Linux.close(fd)));
+      NativeCallExecutor.call(() -> checkResult("close", Syscalls.close(fd)));
     } finally {
       lock.unlock();
     }
@@ -310,7 +323,7 @@ final class LinuxFile implements Closeable {
         (int)
             call(
                 "write %d bytes at offset %d of".formatted(piece.remaining(), offset),
-                () -> Linux.pwrite(fd, piece, offset));
+                () -> Syscalls.pwrite(fd, piece, offset));
     from.position(from.position() + put);
     return put;
   }
@@ -320,74 +333,79 @@ final class LinuxFile implements Closeable {
   }
 
   private boolean zeroStep(long offset, long lengthBytes) throws IOException {
-    int punch = Linux.FALLOC_PUNCH_HOLE | Linux.FALLOC_KEEP_SIZE;
-    int zero = Linux.FALLOC_ZERO_RANGE | Linux.FALLOC_KEEP_SIZE;
-    return did(offset, lengthBytes, () -> Linux.fallocate(fd, punch, offset, lengthBytes))
-        || did(offset, lengthBytes, () -> Linux.fallocate(fd, zero, offset, lengthBytes))
-        || did(
-            offset, lengthBytes, () -> Linux.ioctlRange(fd, Linux.BLKZEROOUT, offset, lengthBytes));
+    int punch = Syscalls.FALLOC_PUNCH_HOLE | Syscalls.FALLOC_KEEP_SIZE;
+    int zero = Syscalls.FALLOC_ZERO_RANGE | Syscalls.FALLOC_KEEP_SIZE;
+    return tryZero(offset, lengthBytes, () -> Syscalls.fallocate(fd, punch, offset, lengthBytes))
+        || tryZero(offset, lengthBytes, () -> Syscalls.fallocate(fd, zero, offset, lengthBytes))
+        || tryZero(
+            offset,
+            lengthBytes,
+            () -> Syscalls.ioctlRange(fd, Syscalls.BLKZEROOUT, offset, lengthBytes));
   }
 
-  private boolean did(long offset, long lengthBytes, SystemCall call) throws IOException {
-    long result = quietly(call);
-    if (unsupported(result)) return false;
-    checked("zero %d bytes at offset %d of".formatted(lengthBytes, offset), result);
+  private boolean tryZero(long offset, long lengthBytes, SystemCall call) throws IOException {
+    long result = callUnchecked(call);
+    if (isUnsupported(result)) return false;
+    checkResult("zero %d bytes at offset %d of".formatted(lengthBytes, offset), result);
     return true;
   }
 
-  private static boolean unsupported(long result) {
-    return result == -Linux.EOPNOTSUPP
-        || result == -Linux.ENOSYS
-        || result == -Linux.ENODEV
-        || result == -Linux.ENOTTY
-        || result == -Linux.EINVAL;
+  private static boolean isUnsupported(long result) {
+    return result == -Syscalls.EOPNOTSUPP
+        || result == -Syscalls.ENOSYS
+        || result == -Syscalls.ENODEV
+        || result == -Syscalls.ENOTTY
+        || result == -Syscalls.EINVAL;
   }
 
-  private static long opened(String path, int flags) throws IOException {
-    return checked("open", path, uninterrupted(() -> Linux.open(path, flags | ALWAYS, OWNER_ONLY)));
+  private static long openDescriptor(String path, int flags) throws IOException {
+    return checkResult(
+        "open", path, retryOnEintr(() -> Syscalls.open(path, flags | COMMON_FLAGS, OWNER_ONLY)));
   }
 
   private long call(String attempted, SystemCall call) throws IOException {
-    return checked(attempted, quietly(call));
+    return checkResult(attempted, callUnchecked(call));
   }
 
   /** Returns -errno on failure instead of throwing. */
-  private long quietly(SystemCall call) throws IOException {
+  private long callUnchecked(SystemCall call) throws IOException {
     closing.readLock().lock();
     try {
       if (closed) throw new IOException("cannot use " + path + ": it is closed");
-      return NativeThreads.call(() -> uninterrupted(call));
+      return NativeCallExecutor.call(() -> retryOnEintr(call));
     } finally {
       closing.readLock().unlock();
     }
   }
 
-  private static long uninterrupted(SystemCall call) {
+  private static long retryOnEintr(SystemCall call) {
     long result = call.run();
-    for (int i = 0; result == -Linux.EINTR && i < INTERRUPTED_CALLS_MAX; i++) result = call.run();
+    for (int i = 0; result == -Syscalls.EINTR && i < INTERRUPTED_CALLS_MAX; i++)
+      result = call.run();
     return result;
   }
 
-  private long checked(String attempted, long result) throws IOException {
-    return checked(attempted, path, result);
+  private long checkResult(String attempted, long result) throws IOException {
+    return checkResult(attempted, path, result);
   }
 
-  private static long checked(String attempted, String path, long result) throws IOException {
+  private static long checkResult(String attempted, String path, long result) throws IOException {
     if (result >= 0) return result;
     throw failure(attempted, path, (int) -result);
   }
 
   /** The only place that converts an errno to an exception. */
   private static IOException failure(String attempted, String path, int errno) {
-    String cause = Linux.errorText(errno);
+    String cause = Syscalls.errorText(errno);
     return switch (errno) {
-      case Linux.ENOENT -> new NoSuchFileException(path, null, cause);
-      case Linux.EEXIST -> new FileAlreadyExistsException(path, null, cause);
-      case Linux.EACCES, Linux.EPERM ->
+      case Syscalls.ENOENT -> new NoSuchFileException(path, null, cause);
+      case Syscalls.EEXIST -> new FileAlreadyExistsException(path, null, cause);
+      case Syscalls.EACCES, Syscalls.EPERM ->
           new AccessDeniedException(path, null, "cannot " + attempted + " it: " + cause);
-      case Linux.ENOSPC, Linux.EDQUOT ->
+      case Syscalls.ENOSPC, Syscalls.EDQUOT ->
           new NoSpaceException("cannot %s %s: %s".formatted(attempted, path, cause));
-      case Linux.EBUSY -> new InUseException("cannot %s %s: %s".formatted(attempted, path, cause));
+      case Syscalls.EBUSY ->
+          new InUseException("cannot %s %s: %s".formatted(attempted, path, cause));
       default -> {
         String message = "cannot %s %s: %s".formatted(attempted, path, cause);
         yield UNUSABLE.contains(errno)

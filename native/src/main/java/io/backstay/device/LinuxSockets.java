@@ -12,10 +12,11 @@ public final class LinuxSockets {
    * @param fd descriptor of a stream socket that stays open during the call
    */
   public static int unreadBytes(int fd) throws IOException {
-    long answer = Linux.ioctlInt(fd, Linux.FIONREAD);
-    if (answer < 0)
+    long result = Syscalls.ioctlInt(fd, Syscalls.FIONREAD);
+    if (result < 0)
       throw new IOException(
-          "cannot query the number of unread bytes on a socket: " + Linux.errorText((int) -answer));
-    return (int) answer;
+          "cannot query the number of unread bytes on a socket: "
+              + Syscalls.errorText((int) -result));
+    return (int) result;
   }
 }

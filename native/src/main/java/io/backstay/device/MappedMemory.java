@@ -38,12 +38,12 @@ final class MappedMemory implements SharedMemory {
   }
 
   @Override
-  public long get(int at) {
+  public long readLong(int at) {
     return (long) LONG.getAcquire(bytes, at);
   }
 
   @Override
-  public void set(int at, long value) {
+  public void writeLong(int at, long value) {
     LONG.setRelease(bytes, at, value);
   }
 

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * @param device major:minor of the file system; the same for all its bind mounts
  * @param source such as "/dev/sda1"
  */
-record Mount(String device, String point, String type, String source) {
+record Mount(String device, String mountPoint, String type, String source) {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
   private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
 
@@ -46,15 +46,15 @@ record Mount(String device, String point, String type, String source) {
 
   /** The names of the whole disks below the file system, such as "sda". */
   Set<String> disks() throws IOException {
-    Set<String> disks = LinuxStacks.disksOf(device);
+    Set<String> disks = DeviceStackResolver.disksOf(device);
     // btrfs has a device number of its own.
     if (!disks.isEmpty() || !source.startsWith("/dev/") || !Files.exists(Path.of(source)))
       return disks;
-    return LinuxStacks.disksOf(FileNumbers.of(Path.of(source)).blockDevice());
+    return DeviceStackResolver.disksOf(KernelFileId.of(Path.of(source)).blockDevice());
   }
 
   /** Names for the storage whose failure would take the file system with it. */
-  Set<String> storage() throws IOException {
+  Set<String> failureDomains() throws IOException {
     if (type.equals("zfs")) return Set.of("the ZFS pool " + source.split("/", 2)[0]);
     Set<String> disks = disks();
     return disks.isEmpty() ? Set.of("the file system " + device) : disks;

@@ -22,7 +22,7 @@ public final class NativeSocket implements ByteChannel {
 
   private NativeSocket(int family, int type, int protocol, String peer) throws IOException {
     this.peer = peer;
-    this.fd = call("create a socket for", () -> Linux.socket(family, type, protocol));
+    this.fd = call("create a socket for", () -> Syscalls.socket(family, type, protocol));
   }
 
   /** Connects to a Unix socket. Each read fails after 10 seconds without data. */
@@ -32,7 +32,7 @@ public final class NativeSocket implements ByteChannel {
     address.putShort((short) AF_UNIX).put(name);
     NativeSocket socket = new NativeSocket(AF_UNIX, SOCK_STREAM, 0, path.toString());
     try {
-      socket.call("connect to", () -> Linux.connect(socket.fd, address.array()));
+      socket.call("connect to", () -> Syscalls.connect(socket.fd, address.array()));
       return socket;
     } catch (IOException e) {
       socket.close();
@@ -40,7 +40,7 @@ public final class NativeSocket implements ByteChannel {
     }
   }
 
-  static NativeSocket genericNetlink() throws IOException {
+  static NativeSocket openGenericNetlink() throws IOException {
     return new NativeSocket(AF_NETLINK, SOCK_RAW, NETLINK_GENERIC, "the kernel");
   }
 
@@ -50,10 +50,10 @@ public final class NativeSocket implements ByteChannel {
 
   @Override
   public int read(ByteBuffer into) throws IOException {
-    if (call("wait for", () -> Linux.awaitReadable(fd, READ_TIMEOUT_MILLIS)) == 0)
+    if (call("wait for", () -> Syscalls.awaitReadable(fd, READ_TIMEOUT_MILLIS)) == 0)
       throw new IOException(peer + " did not respond");
     byte[] bytes = new byte[into.remaining()];
-    int received = call("read from", () -> Linux.recv(fd, bytes));
+    int received = call("read from", () -> Syscalls.recv(fd, bytes));
     into.put(bytes, 0, received);
     return received == 0 ? -1 : received;
   }
@@ -62,18 +62,20 @@ public final class NativeSocket implements ByteChannel {
   public int write(ByteBuffer from) throws IOException {
     byte[] bytes = new byte[from.remaining()];
     from.get(from.position(), bytes);
-    int sent = call("write to", () -> Linux.send(fd, bytes));
+    int sent = call("write to", () -> Syscalls.send(fd, bytes));
     from.position(from.position() + sent);
     return sent;
   }
 
-  private int call(String attempted, NativeThreads.Call<Integer> systemCall) throws IOException {
+  private int call(String attempted, NativeCallExecutor.Call<Integer> systemCall)
+      throws IOException {
     int result;
     do {
-      result = NativeThreads.call(systemCall);
-    } while (result == -Linux.EINTR);
+      result = NativeCallExecutor.call(systemCall);
+    } while (result == -Syscalls.EINTR);
     if (result >= 0) return result;
-    throw new IOException("cannot %s %s: %s".formatted(attempted, peer, Linux.errorText(-result)));
+    throw new IOException(
+        "cannot %s %s: %s".formatted(attempted, peer, Syscalls.errorText(-result)));
   }
 
   @Override
@@ -84,7 +86,7 @@ public final class NativeSocket implements ByteChannel {
   /** The connection stays open if the kernel has taken the socket. */
   @Override
   public void close() {
-    if (open) Linux.close(fd);
+    if (open) Syscalls.close(fd);
     open = false;
   }
 }

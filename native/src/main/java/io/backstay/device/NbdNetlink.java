@@ -41,11 +41,11 @@ public final class NbdNetlink {
   public static Optional<NbdNetlink> find() throws IOException {
     NetlinkRequest.Response response =
         new NetlinkRequest(CONTROLLER, CTRL_CMD_GETFAMILY)
-            .text(CTRL_ATTR_FAMILY_NAME, "nbd")
+            .putString(CTRL_ATTR_FAMILY_NAME, "nbd")
             .send();
-    if (response.errno() != 0 || response.number(CTRL_ATTR_MAXATTR) < ATTR_BACKEND_IDENTIFIER)
+    if (response.errno() != 0 || response.intAttribute(CTRL_ATTR_MAXATTR) < ATTR_BACKEND_IDENTIFIER)
       return Optional.empty();
-    return Optional.of(new NbdNetlink(response.number(CTRL_ATTR_FAMILY_ID)));
+    return Optional.of(new NbdNetlink(response.intAttribute(CTRL_ATTR_FAMILY_ID)));
   }
 
   /**
@@ -61,12 +61,16 @@ public final class NbdNetlink {
       throws IOException {
     NetlinkRequest request =
         new NetlinkRequest(family, CMD_CONNECT)
-            .text(ATTR_BACKEND_IDENTIFIER, backend)
-            .u64(ATTR_SIZE_BYTES, sizeBytes)
-            .u64(ATTR_BLOCK_SIZE_BYTES, SECTOR_BYTES)
-            .u64(ATTR_SERVER_FLAGS, flags)
-            .u64(ATTR_DEAD_CONN_TIMEOUT, reconnectTimeout.toSeconds());
-    int index = with(socket, request).send().require("create an NBD device").number(ATTR_INDEX);
+            .putString(ATTR_BACKEND_IDENTIFIER, backend)
+            .putU64(ATTR_SIZE_BYTES, sizeBytes)
+            .putU64(ATTR_BLOCK_SIZE_BYTES, SECTOR_BYTES)
+            .putU64(ATTR_SERVER_FLAGS, flags)
+            .putU64(ATTR_DEAD_CONN_TIMEOUT, reconnectTimeout.toSeconds());
+    int index =
+        with(socket, request)
+            .send()
+            .requireSuccess("create an NBD device")
+            .intAttribute(ATTR_INDEX);
     return new KernelDisk("nbd" + index);
   }
 
@@ -78,36 +82,36 @@ public final class NbdNetlink {
   public boolean reconnect(KernelDisk disk, String backend, NativeSocket socket)
       throws IOException {
     NetlinkRequest.Response response = with(socket, reconfigure(disk, backend)).send();
-    if (response.errno() == Linux.EINVAL) return false;
-    response.require("reconnect " + disk.path());
+    if (response.errno() == Syscalls.EINVAL) return false;
+    response.requireSuccess("reconnect " + disk.path());
     return true;
   }
 
   /** The device must be connected, because newer kernels first wait for all its requests. */
   public void resize(KernelDisk disk, String backend, long sizeBytes) throws IOException {
     reconfigure(disk, backend)
-        .u64(ATTR_SIZE_BYTES, sizeBytes)
+        .putU64(ATTR_SIZE_BYTES, sizeBytes)
         .send()
-        .require("resize " + disk.path());
+        .requireSuccess("resize " + disk.path());
   }
 
   /** Fails the device's waiting and future requests. It is freed when its last user closes it. */
   public void disconnect(KernelDisk disk) throws IOException {
-    request(CMD_DISCONNECT, disk).send().require("disconnect " + disk.path());
+    request(CMD_DISCONNECT, disk).send().requireSuccess("disconnect " + disk.path());
   }
 
   private NetlinkRequest reconfigure(KernelDisk disk, String backend) {
-    return request(CMD_RECONFIGURE, disk).text(ATTR_BACKEND_IDENTIFIER, backend);
+    return request(CMD_RECONFIGURE, disk).putString(ATTR_BACKEND_IDENTIFIER, backend);
   }
 
   private NetlinkRequest request(int command, KernelDisk disk) {
     return new NetlinkRequest(family, command)
-        .u32(ATTR_INDEX, Integer.parseInt(disk.name().substring("nbd".length())));
+        .putU32(ATTR_INDEX, Integer.parseInt(disk.name().substring("nbd".length())));
   }
 
   private static NetlinkRequest with(NativeSocket socket, NetlinkRequest request) {
-    return request.nested(
+    return request.putNested(
         ATTR_SOCKETS,
-        () -> request.nested(SOCK_ITEM, () -> request.u32(SOCK_FD, socket.descriptor())));
+        () -> request.putNested(SOCK_ITEM, () -> request.putU32(SOCK_FD, socket.descriptor())));
   }
 }

@@ -35,22 +35,22 @@ final class NetlinkRequest {
     message.put((byte) command).put((byte) 1).putShort((short) 0);
   }
 
-  NetlinkRequest u32(int type, int value) {
+  NetlinkRequest putU32(int type, int value) {
     return attribute(type, () -> message.putInt(value));
   }
 
-  NetlinkRequest u64(int type, long value) {
+  NetlinkRequest putU64(int type, long value) {
     return attribute(type, () -> message.putLong(value));
   }
 
-  NetlinkRequest text(int type, String value) {
+  NetlinkRequest putString(int type, String value) {
     return attribute(type, () -> message.put(value.getBytes(StandardCharsets.UTF_8)).put((byte) 0));
   }
 
   /**
    * Adds a nested attribute. Everything that {@code content} adds to this request goes inside it.
    */
-  NetlinkRequest nested(int type, Runnable content) {
+  NetlinkRequest putNested(int type, Runnable content) {
     return attribute(type | NESTED, content);
   }
 
@@ -68,19 +68,19 @@ final class NetlinkRequest {
    * @param numbers the attributes of 16 or 32 bits, by type
    */
   record Response(int errno, Map<Integer, Integer> numbers) {
-    Response require(String attempted) throws IOException {
+    Response requireSuccess(String attempted) throws IOException {
       if (errno == 0) return this;
-      throw new IOException("cannot %s: %s".formatted(attempted, Linux.errorText(errno)));
+      throw new IOException("cannot %s: %s".formatted(attempted, Syscalls.errorText(errno)));
     }
 
-    int number(int type) throws IOException {
+    int intAttribute(int type) throws IOException {
       if (numbers.containsKey(type)) return numbers.get(type);
       throw new IOException("the kernel's response lacks attribute " + type);
     }
   }
 
   Response send() throws IOException {
-    try (NativeSocket socket = NativeSocket.genericNetlink()) {
+    try (NativeSocket socket = NativeSocket.openGenericNetlink()) {
       socket.write(message.putInt(0, message.position()).flip());
       Map<Integer, Integer> numbers = new HashMap<>();
       while (true) {

@@ -51,51 +51,53 @@ public final class PathHandle implements Closeable {
   }
 
   /** Opens an existing directory. */
-  public static PathHandle directory(Path path) throws IOException {
-    return walk(TrustedLinks.follow(path.toAbsolutePath()), PathHandle::child);
+  public static PathHandle openDirectory(Path path) throws IOException {
+    return walk(SafeLinkResolver.resolve(path.toAbsolutePath()), PathHandle::openChild);
   }
 
-  /** Like {@link #directory}, but durably creates missing directories with default permissions. */
+  /**
+   * Like {@link #openDirectory}, but durably creates missing directories with default permissions.
+   */
   public static PathHandle createDirectories(Path path) throws IOException {
     return walk(
-        TrustedLinks.follow(path.toAbsolutePath()),
+        SafeLinkResolver.resolve(path.toAbsolutePath()),
         (parent, name) -> parent.createChild(name, new FileAttribute<?>[0]));
   }
 
   /** Opens an existing regular file or block device. */
-  public static PathHandle fileOrDevice(Path path) throws IOException {
-    Path real = TrustedLinks.follow(path.toAbsolutePath());
+  public static PathHandle openFileOrDevice(Path path) throws IOException {
+    Path real = SafeLinkResolver.resolve(path.toAbsolutePath());
     if (real.getParent() == null) throw new UnusablePathException(path + " is a directory");
-    try (PathHandle parent = walk(real.getParent(), PathHandle::child)) {
+    try (PathHandle parent = walk(real.getParent(), PathHandle::openChild)) {
       return parent.entry(real.getFileName().toString(), true);
     }
   }
 
   /** Like {@link #read(String, int)}. The file itself must not be a link, whoever owns that. */
   public static byte[] read(Path file, int bytesMax) throws IOException {
-    try (PathHandle parent = directory(file.toAbsolutePath().getParent())) {
+    try (PathHandle parent = openDirectory(file.toAbsolutePath().getParent())) {
       return parent.read(file.getFileName().toString(), bytesMax);
     }
   }
 
-  /** Opens an entry of a directory, as {@link #child} and {@link #createChild} do. */
-  public interface Step {
-    PathHandle next(PathHandle parent, String name) throws IOException;
+  /** Opens an entry of a directory, as {@link #openChild} and {@link #createChild} do. */
+  public interface ChildOpener {
+    PathHandle open(PathHandle parent, String name) throws IOException;
   }
 
-  private static PathHandle walk(Path real, Step step) throws IOException {
+  private static PathHandle walk(Path real, ChildOpener childOpener) throws IOException {
     List<String> names = new ArrayList<>();
     real.forEach(name -> names.add(name.toString()));
-    return walk(new PathHandle(LinuxFile.open("/", Linux.O_PATH)), names, step);
+    return walk(new PathHandle(LinuxFile.open("/", Syscalls.O_PATH)), names, childOpener);
   }
 
   /** Descends through the named directories. Takes ownership of {@code start}, even on failure. */
-  public static PathHandle walk(PathHandle start, List<String> names, Step step)
+  public static PathHandle walk(PathHandle start, List<String> names, ChildOpener childOpener)
       throws IOException {
     PathHandle current = start;
     for (String name : names)
       try (PathHandle parent = current) {
-        current = step.next(parent, name);
+        current = childOpener.open(parent, name);
       }
     return current;
   }
@@ -103,9 +105,9 @@ public final class PathHandle implements Closeable {
   // ---- entries of a directory
 
   /** Opens a subdirectory. */
-  public PathHandle child(String name) throws IOException {
+  public PathHandle openChild(String name) throws IOException {
     try {
-      return open(name, Linux.O_DIRECTORY);
+      return open(name, Syscalls.O_DIRECTORY);
     } catch (UnusablePathException e) {
       if (!Files.isSymbolicLink(resolve(name))) throw e;
       throw new UnusablePathException(
@@ -120,7 +122,7 @@ public final class PathHandle implements Closeable {
 
   private PathHandle createChild(String name, FileAttribute<?>[] attributes) throws IOException {
     try {
-      return child(name);
+      return openChild(name);
     } catch (NoSuchFileException missing) {
       try {
         Files.createDirectory(resolve(name), attributes);
@@ -130,7 +132,7 @@ public final class PathHandle implements Closeable {
         throw new AccessDeniedException(describe(name));
       }
       sync();
-      return child(name);
+      return openChild(name);
     }
   }
 
@@ -140,7 +142,7 @@ public final class PathHandle implements Closeable {
    */
   public PathHandle createPrivateChild(String prefix) throws IOException {
     String name = Files.createTempDirectory(path(), prefix).getFileName().toString();
-    PathHandle created = child(name);
+    PathHandle created = openChild(name);
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(created.path())) {
       if (!entries.iterator().hasNext() && created.hasOwnerOfNewFiles()) return created;
       throw new UnusablePathException(describe(name) + " was replaced by another user");
@@ -152,7 +154,7 @@ public final class PathHandle implements Closeable {
 
   /** That owner is not always this user: FAT has no owners, and NFS may map root to nobody. */
   private boolean hasOwnerOfNewFiles() throws IOException {
-    int flags = Linux.O_RDWR | Linux.O_CREAT | Linux.O_EXCL;
+    int flags = Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL;
     try (LinuxFile probe =
         LinuxFile.open(resolve(OWNER_PROBE).toString(), flags, describe(OWNER_PROBE))) {
       return Files.getOwner(Path.of(probe.pathOfDescriptor())).equals(Files.getOwner(path()));
@@ -225,7 +227,7 @@ public final class PathHandle implements Closeable {
   /** Deletes an entry with everything in it. Does nothing if it does not exist. */
   public void deleteTree(String name) throws IOException {
     if (attributes(name).filter(BasicFileAttributes::isDirectory).isPresent())
-      try (PathHandle directory = child(name)) {
+      try (PathHandle directory = openChild(name)) {
         directory.scan(directory::deleteTree);
       }
     delete(name);
@@ -251,7 +253,9 @@ public final class PathHandle implements Closeable {
   private PathHandle open(String name, int flags) throws IOException {
     return new PathHandle(
         LinuxFile.open(
-            resolve(name).toString(), flags | Linux.O_PATH | Linux.O_NOFOLLOW, describe(name)));
+            resolve(name).toString(),
+            flags | Syscalls.O_PATH | Syscalls.O_NOFOLLOW,
+            describe(name)));
   }
 
   private Path resolve(String name) throws UnusablePathException {

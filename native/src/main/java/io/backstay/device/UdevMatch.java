@@ -12,12 +12,12 @@ public record UdevMatch(String condition, boolean isPartition) {
    * could select a different disk after a reboot.
    */
   public static Optional<UdevMatch> of(Path device) throws IOException {
-    FileNumbers numbers = FileNumbers.of(device.toRealPath());
+    KernelFileId numbers = KernelFileId.of(device.toRealPath());
     if (!numbers.isBlockDevice()) return Optional.empty();
     Path sys = Path.of("/sys/dev/block", numbers.blockDevice()).toRealPath();
     boolean isPartition = Files.exists(sys.resolve("partition"));
-    Optional<LinuxIdentities.HardwareId> id =
-        LinuxIdentities.hardwareId(isPartition ? sys.getParent() : sys);
+    Optional<DeviceIdResolver.HardwareId> id =
+        DeviceIdResolver.hardwareId(isPartition ? sys.getParent() : sys);
     if (id.isEmpty() || !isUnique(id.get())) return Optional.empty();
     // The id may contain quotes and wildcards, and has lost its leading blanks.
     String pattern = id.get().value().replaceAll("[^\\w .:-]", "?");
@@ -26,7 +26,7 @@ public record UdevMatch(String condition, boolean isPartition) {
     String disk =
         "ATTRS{%s}==\"%s%s\"".formatted(id.get().attribute(), "?".repeat(blanks), pattern);
     if (!isPartition) return Optional.of(new UdevMatch(disk, false));
-    String start = LinuxStacks.text(sys.resolve("start"));
+    String start = DeviceStackResolver.text(sys.resolve("start"));
     return Optional.of(new UdevMatch("ATTR{start}==\"%s\", %s".formatted(start, disk), true));
   }
 
@@ -34,11 +34,11 @@ public record UdevMatch(String condition, boolean isPartition) {
     return Files.exists(Path.of("/run/udev/control"));
   }
 
-  private static boolean isUnique(LinuxIdentities.HardwareId id) throws IOException {
+  private static boolean isUnique(DeviceIdResolver.HardwareId id) throws IOException {
     int disks = 0;
-    for (Path disk : LinuxStacks.list(Path.of("/sys/block"))) {
+    for (Path disk : DeviceStackResolver.list(Path.of("/sys/block"))) {
       try {
-        if (LinuxIdentities.hardwareId(disk).equals(Optional.of(id))) disks++;
+        if (DeviceIdResolver.hardwareId(disk).equals(Optional.of(id))) disks++;
       } catch (IOException e) {
         // Some drivers have the attribute, but no value for it.
       }

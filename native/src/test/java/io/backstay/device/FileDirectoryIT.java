@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.Directory;
 import io.backstay.seam.DirectoryContract;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,18 +19,18 @@ class FileDirectoryIT extends DirectoryContract {
 
   @Override
   protected Directory create() throws IOException {
-    return FileDirectory.at(directory.resolve("a/b"));
+    return FileDirectory.openOrCreate(directory.resolve("a/b"));
   }
 
   @Override
   protected Directory afterProcessDeath() throws IOException {
-    return FileDirectory.at(directory.resolve("a/b"));
+    return FileDirectory.openOrCreate(directory.resolve("a/b"));
   }
 
   @Test
   void createdFilesAreAccessibleOnlyToTheirOwner() throws IOException {
     Directory made = create();
-    made.append("file").close();
+    made.openForAppend("file").close();
     made.createDevice("image", 4096).close();
     made.child("child");
     assertThat(mode("a/b")).isEqualTo("rwx------");
@@ -43,7 +43,7 @@ class FileDirectoryIT extends DirectoryContract {
   void theInodeCountMatchesStat() throws Exception {
     Process stat = new ProcessBuilder("stat", "-f", "-c", "%c", directory.toString()).start();
     long total = Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).trim());
-    assertThat(create().inodes().map(Inodes::total).orElse(0L)).isEqualTo(total);
+    assertThat(create().inodes().map(InodeCounts::total).orElse(0L)).isEqualTo(total);
     create().inodes().ifPresent(inodes -> assertThat(inodes.free()).isBetween(1L, total - 1));
   }
 
@@ -65,28 +65,28 @@ class FileDirectoryIT extends DirectoryContract {
     Path secret = Files.write(directory.resolve("secret"), new byte[] {7});
     Files.createSymbolicLink(directory.resolve("a/b/link"), secret);
     assertThatThrownBy(() -> made.read("link")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> made.append("link")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> SmallFile.read(directory.resolve("a/b/link")))
+    assertThatThrownBy(() -> made.openForAppend("link")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> AtomicFiles.read(directory.resolve("a/b/link")))
         .isInstanceOf(IOException.class);
-    SmallFile.replace(directory.resolve("a/b/link"), new byte[] {8});
+    AtomicFiles.replace(directory.resolve("a/b/link"), new byte[] {8});
     assertThat(secret).hasBinaryContent(new byte[] {7});
   }
 
   /** The old disk is reconnected while a new one is in use. */
   @Test
   void nothingIsWrittenToASubstitutedDirectory() throws IOException {
-    FileDirectory made = FileDirectory.at(directory.resolve("a"));
+    FileDirectory made = FileDirectory.openOrCreate(directory.resolve("a"));
     Directory child = made.child("child");
-    child.publish("metadata", new byte[] {1});
+    child.writeAtomically("metadata", new byte[] {1});
     Files.move(directory.resolve("a"), directory.resolve("new"));
     Files.createDirectories(directory.resolve("a/child"));
-    assertThatThrownBy(() -> child.publish("metadata", new byte[] {2}))
+    assertThatThrownBy(() -> child.writeAtomically("metadata", new byte[] {2}))
         .hasMessageContaining("was replaced");
-    assertThatThrownBy(made::requireSame).hasMessageContaining("was replaced");
+    assertThatThrownBy(made::requireNotReplaced).hasMessageContaining("was replaced");
     assertThat(directory.resolve("a/child")).isEmptyDirectory();
     Files.delete(directory.resolve("a/child"));
     Files.delete(directory.resolve("a"));
-    assertThatThrownBy(made::requireSame).isInstanceOf(IOException.class);
+    assertThatThrownBy(made::requireNotReplaced).isInstanceOf(IOException.class);
   }
 
   private String mode(String name) throws IOException {

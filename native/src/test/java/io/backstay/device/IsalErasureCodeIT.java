@@ -3,8 +3,8 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.PoolScheme;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErasureScheme;
 import io.backstay.seam.ErasureCode;
 import io.backstay.twin.JavaErasureCode;
 import java.nio.ByteBuffer;
@@ -23,10 +23,10 @@ class IsalErasureCodeIT {
   @Test
   void bothCodersRebuildWhatTheOtherEncodedAfterAnyLoss() {
     for (String text : List.of("4+2", "1+0", "1+2")) {
-      PoolScheme scheme = PoolScheme.parse(text);
+      ErasureScheme scheme = ErasureScheme.parse(text);
       compare(
           scheme,
-          IntStream.range(0, 1 << scheme.shards())
+          IntStream.range(0, 1 << scheme.shardCount())
               .filter(lost -> Integer.bitCount(lost) <= scheme.parity()));
     }
   }
@@ -34,21 +34,21 @@ class IsalErasureCodeIT {
   @Test
   void bothCodersAgreeOnTheWidestScheme() {
     compare(
-        new PoolScheme(20, 4),
+        new ErasureScheme(20, 4),
         IntStream.generate(() -> random.ints(4, 0, 24).reduce(0, (lost, at) -> lost | 1 << at))
             .limit(300));
   }
 
   @Test
   void aRangeBeyondAShardIsRefused() {
-    ErasureCode code = isal(new PoolScheme(1, 1));
+    ErasureCode code = isal(new ErasureScheme(1, 1));
     ByteBuffer[] shards = {ByteBuffer.allocateDirect(128), ByteBuffer.allocateDirect(64)};
     assertThatThrownBy(() -> code.compute(shards, new int[] {0}, new int[] {1}, 0, 128))
         .isInstanceOf(IndexOutOfBoundsException.class);
   }
 
   /** Each loss is a set of positions, as bits. */
-  private void compare(PoolScheme scheme, IntStream losses) {
+  private void compare(ErasureScheme scheme, IntStream losses) {
     ErasureCode isal = isal(scheme);
     ErasureCode java = new JavaErasureCode(scheme);
     losses.forEach(lost -> {
@@ -57,8 +57,8 @@ class IsalErasureCodeIT {
     });
   }
 
-  private void rebuild(PoolScheme scheme, ErasureCode encoder, ErasureCode decoder, int lost) {
-    ByteBuffer[] shards = new ByteBuffer[scheme.shards()];
+  private void rebuild(ErasureScheme scheme, ErasureCode encoder, ErasureCode decoder, int lost) {
+    ByteBuffer[] shards = new ByteBuffer[scheme.shardCount()];
     for (int i = 0; i < shards.length; i++) {
       byte[] bytes = new byte[OFFSET + LENGTH + 64];
       random.nextBytes(bytes);
@@ -88,10 +88,10 @@ class IsalErasureCodeIT {
     return contents;
   }
 
-  private static ErasureCode isal(PoolScheme scheme) {
+  private static ErasureCode isal(ErasureScheme scheme) {
     try {
       return IsalErasureCode.of(scheme);
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new AssertionError("libisal2 is not installed", e);
     }
   }

@@ -35,7 +35,7 @@ class LinuxFileIT {
     Optional<LoopDevice> loop = LoopDevice.over(directory.resolve("backing"), 1 << 20);
     assumeThat(loop).isPresent();
     try (LoopDevice device = loop.get();
-        LinuxFile file = LinuxFile.open(device.path(), Linux.O_RDONLY)) {
+        LinuxFile file = LinuxFile.open(device.path(), Syscalls.O_RDONLY)) {
       assertThat(file.sectorBytes()).isEqualTo(512);
       assertThat(FileKind.of(file)).isEqualTo(FileKind.BLOCK_DEVICE);
     }
@@ -45,7 +45,7 @@ class LinuxFileIT {
   void anAnonymousFileHasDataButNoName() throws IOException {
     LinuxFile file;
     try {
-      file = LinuxFile.openNameless(directory.toString(), "nameless");
+      file = LinuxFile.openUnnamed(directory.toString(), "nameless");
     } catch (IOException e) {
       assumeThat(e).as("this file system has nameless files").isNull();
       throw e;
@@ -79,10 +79,10 @@ class LinuxFileIT {
       file.write(0, ByteBuffer.wrap(new byte[1 << 20]));
       file.flush();
       assumeThat(file.zero(0, 512 * 1024)).as("holes can be made here").isTrue();
-      assertThat(file.nextData(0, -1)).isEqualTo(512 * 1024);
+      assertThat(file.nextDataOffset(0, -1)).isEqualTo(512 * 1024);
       assertThat(file.sizeBytes()).isEqualTo(1 << 20);
       file.zero(0, 1 << 20);
-      assertThat(file.nextData(0, -1)).isEqualTo(-1);
+      assertThat(file.nextDataOffset(0, -1)).isEqualTo(-1);
     }
   }
 
@@ -91,23 +91,23 @@ class LinuxFileIT {
     Path there = directory.resolve("there");
     Path none = directory.resolve("none");
     create("there").close();
-    assertThatThrownBy(() -> LinuxFile.open(none.toString(), Linux.O_RDONLY))
+    assertThatThrownBy(() -> LinuxFile.open(none.toString(), Syscalls.O_RDONLY))
         .isInstanceOf(NoSuchFileException.class)
         .hasMessageContaining(none.toString());
     assertThatThrownBy(() -> create("there"))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining(there.toString());
-    assertThatThrownBy(() -> LinuxFile.open(directory.toString(), Linux.O_RDWR))
+    assertThatThrownBy(() -> LinuxFile.open(directory.toString(), Syscalls.O_RDWR))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("Is a directory");
-    try (LinuxFile readOnly = LinuxFile.open(there.toString(), Linux.O_RDONLY)) {
+    try (LinuxFile readOnly = LinuxFile.open(there.toString(), Syscalls.O_RDONLY)) {
       assertThatThrownBy(() -> readOnly.write(0, ByteBuffer.allocate(1)))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("write 1 bytes at offset 0 of " + there);
     }
     if (!LoopDevice.isRoot()) {
       Files.setPosixFilePermissions(there, java.util.Set.of());
-      assertThatThrownBy(() -> LinuxFile.open(there.toString(), Linux.O_RDONLY))
+      assertThatThrownBy(() -> LinuxFile.open(there.toString(), Syscalls.O_RDONLY))
           .isInstanceOf(AccessDeniedException.class);
     }
   }
@@ -137,7 +137,7 @@ class LinuxFileIT {
           Thread.ofVirtual()
               .start(() -> {
                 try {
-                  NativeThreads.call(() -> {
+                  NativeCallExecutor.call(() -> {
                     started.countDown();
                     awaitWithoutLeavingTheThread(blocked);
                     return done.incrementAndGet();
@@ -160,6 +160,6 @@ class LinuxFileIT {
 
   private LinuxFile create(String name) throws IOException {
     return LinuxFile.open(
-        directory.resolve(name).toString(), Linux.O_RDWR | Linux.O_CREAT | Linux.O_EXCL);
+        directory.resolve(name).toString(), Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL);
   }
 }

@@ -31,18 +31,18 @@ class PathHandleTest {
     Files.createSymbolicLink(shared.resolve("file"), secret);
     Files.createSymbolicLink(shared.resolve("directory"), secret.getParent());
 
-    try (PathHandle handle = PathHandle.directory(shared)) {
+    try (PathHandle handle = PathHandle.openDirectory(shared)) {
       assertThatThrownBy(() -> handle.read("file", 100)).hasMessageContaining("symbolic link");
-      assertThatThrownBy(() -> handle.child("directory")).hasMessageContaining("symbolic link");
+      assertThatThrownBy(() -> handle.openChild("directory")).hasMessageContaining("symbolic link");
       assertThatThrownBy(() -> handle.createChild("directory"))
           .hasMessageContaining("symbolic link");
       assertThatThrownBy(() -> handle.createFile("file"))
           .isInstanceOf(FileAlreadyExistsException.class);
       assertThatThrownBy(() -> handle.delete("directory/key"))
           .isInstanceOf(UnusablePathException.class);
-      assertThatThrownBy(() -> handle.child("..")).isInstanceOf(UnusablePathException.class);
+      assertThatThrownBy(() -> handle.openChild("..")).isInstanceOf(UnusablePathException.class);
     }
-    try (PathHandle parent = PathHandle.directory(directory)) {
+    try (PathHandle parent = PathHandle.openDirectory(directory)) {
       parent.deleteTree("shared");
     }
 
@@ -52,7 +52,7 @@ class PathHandleTest {
 
   @Test
   void aHandleKeepsItsDirectoryWhenTheNameIsReplaced() throws IOException {
-    try (PathHandle handle = PathHandle.directory(shared)) {
+    try (PathHandle handle = PathHandle.openDirectory(shared)) {
       Files.move(shared, directory.resolve("moved"));
       Files.createSymbolicLink(shared, secret.getParent());
 

@@ -5,21 +5,21 @@ import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.IsalErasureCode;
-import io.backstay.device.LinuxMounts;
-import io.backstay.device.Tools;
+import io.backstay.device.LinuxPoolMounts;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
 import io.backstay.nbd.NbdClient;
 import io.backstay.pool.Pool;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
 import io.backstay.seam.ErasureCode;
-import io.backstay.seam.Mounts;
-import io.backstay.seam.Time;
+import io.backstay.seam.PoolMounts;
 import io.backstay.server.ServerConfig;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,7 +53,7 @@ public final class Age {
         int days = args[0].equals("weeks") ? 35 : 0;
         AgedVolume aged =
             new AgedVolume(
-                Integer.parseInt(args[3]), Long.parseLong(args[2]), Time.system().now(), days);
+                Integer.parseInt(args[3]), Long.parseLong(args[2]), Env.system().now(), days);
         for (String volume : List.of(args).subList(4, args.length))
           generate(Path.of(args[1]), volume, aged);
         System.out.println(aged.lastGid());
@@ -77,8 +77,8 @@ public final class Age {
   }
 
   static void generate(Path group, String volume, AgedVolume aged) throws Exception {
-    Directory archive = FileDirectory.at(group.resolve("servers/a0/archive"));
-    ServerConfig config = ServerConfig.read(new LiveGroup(group).layout().config("a0"));
+    Directory archive = FileDirectory.openOrCreate(group.resolve("servers/a0/archive"));
+    ServerConfig config = ServerConfig.read(new LiveGroup(group).layout().configFile("a0"));
     if (config.pool().isEmpty()) writeHistory(archive, volume, aged);
     else
       try (Pool pool = openPool(config, archive)) {
@@ -95,17 +95,17 @@ public final class Age {
   private static Pool openPool(ServerConfig config, Directory archive) throws Exception {
     Pool.Settings settings =
         Pool.Settings.of(config.pool().orElseThrow(), config.group(), config.name());
-    Mounts mounts = new LinuxMounts(new Tools("")).withStandIns();
+    PoolMounts mounts = new LinuxPoolMounts(new ProgramRunner("")).withFakeDisks();
     ErasureCode code = IsalErasureCode.of(settings.scheme());
-    return Pool.start(settings, archive, mounts, code, Time.system(), () -> {});
+    return Pool.start(settings, archive, mounts, code, Env.system(), () -> {});
   }
 
   private static void writeHistory(Directory root, String volume, AgedVolume aged)
       throws Exception {
-    VolumeStore<ArchiveVolume> store =
-        new VolumeStore<>(root, ArchiveVolume.class, ArchiveVolume::unknown);
+    VolumeMetadataStore<ArchiveVolume> store =
+        new VolumeMetadataStore<>(root, ArchiveVolume.class, ArchiveVolume::empty);
     store.load();
-    aged.writeTo(store, volume, Time.system());
+    aged.writeTo(store, volume, Env.system());
   }
 
   static Path data(Path group, String volume) {
@@ -120,10 +120,10 @@ public final class Age {
   static void write(
       LiveGroup group, String volume, AgedVolume aged, long[] rounds, BiConsumer<Long, Long> cuts)
       throws Exception {
-    String uri = group.succeed("volume", "show", volume).at("/volume/nbdUri").asText();
+    String uri = group.runChecked("volume", "show", volume).at("/volume/nbdUri").asText();
     try (NbdClient client = NbdClient.connect(uri);
-        GroupConnection connection = new GroupConnection(group.layout(), Time.system())) {
-      Servers servers = connection.servers(GroupFile.read(group.layout()));
+        GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
+      ServerRpc servers = connection.servers(GroupFile.read(group.layout()));
       for (long round : rounds) {
         for (int block : aged.blocks(round))
           client.write(AgedVolume.content(round, block), (long) block * AgedVolume.BLOCK_BYTES);

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.model.Cut;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Await;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffSidecar;
@@ -52,7 +52,7 @@ class AgedGroupIT {
 
   private void start(int points, long sizeBytes, String... options) throws Exception {
     group = launch(options);
-    group.succeed(
+    group.runChecked(
         "volume",
         "add",
         VOLUME,
@@ -64,13 +64,13 @@ class AgedGroupIT {
         "a0",
         "--cut-interval",
         "1h");
-    group.succeed("down", "--yes");
-    aged = new AgedVolume(points, sizeBytes, Time.system().now());
+    group.runChecked("down", "--yes");
+    aged = new AgedVolume(points, sizeBytes, Env.system().now());
     Age.generate(group.directory(), VOLUME, aged);
     group = launch();
     archive = group.pid("a0");
     Await.slowlyUntil(
-        "the index", () -> group.backstay("point", "list", VOLUME, "--last", "1").exit() == 0);
+        "the index", () -> group.backstay("point", "list", VOLUME, "--last", "1").exitCode() == 0);
   }
 
   /** The group starts a hash backup automatically, because no archive receives the volume's log. */
@@ -79,7 +79,7 @@ class AgedGroupIT {
         "continuous backup",
         () ->
             group
-                .succeed("volume", "show", VOLUME)
+                .runChecked("volume", "show", VOLUME)
                 .at("/volume/protection")
                 .asText()
                 .equals("CONTINUOUS"));
@@ -127,7 +127,7 @@ class AgedGroupIT {
         .usingRecursiveComparison()
         .ignoringFields("session", "from", "to", "begin", "cuts", "checksums", "recordVersion")
         .isEqualTo(real);
-    assertThat(shape(generated.end())).isEqualTo(shape(real.end()));
+    assertThat(shape(generated.endCut())).isEqualTo(shape(real.endCut()));
     assertThat(wdiffWithoutHeader(generated)).isEqualTo(wdiffWithoutHeader(real));
   }
 
@@ -147,12 +147,12 @@ class AgedGroupIT {
   }
 
   private DiffSidecar sidecar(long gid) throws IOException {
-    return DiffSidecar.decodeTwice("sidecar", Files.readAllBytes(file("*-" + gid + ".side")));
+    return DiffSidecar.decodeFile("sidecar", Files.readAllBytes(file("*-" + gid + ".side")));
   }
 
   /** The header is dropped because it identifies the log. */
   private byte[] wdiffWithoutHeader(DiffSidecar sidecar) throws IOException {
-    byte[] bytes = Files.readAllBytes(file("*-" + sidecar.end().gid() + ".wdiff"));
+    byte[] bytes = Files.readAllBytes(file("*-" + sidecar.endCut().gid() + ".wdiff"));
     return Arrays.copyOfRange(bytes, DiffHeader.SIZE_BYTES, bytes.length);
   }
 
@@ -169,24 +169,24 @@ class AgedGroupIT {
     assertRestored(aged.hashBackupGid(), "--gid", Long.toString(aged.hashBackupGid()));
     assertRestored(60_000, "--label", "label-60000");
     assertExported(77_777);
-    group.succeed("verify", VOLUME);
+    group.runChecked("verify", VOLUME);
 
     // The second archive gets one point per 64 diffs, which keeps this test short.
-    group.succeed("replicate", VOLUME, "--to", "a1", "--merge");
+    group.runChecked("replicate", VOLUME, "--to", "a1", "--merge");
     assertRestored(aged.lastGid(), "--archive", "a1");
     assertUploaded(5000, 120_000);
     healImage();
-    group.succeed("status");
+    group.runChecked("status");
     recoverLostVolume();
 
-    group.succeed("retention", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48");
-    group.succeed("retention", "apply", VOLUME);
+    group.runChecked("retention", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48");
+    group.runChecked("retention", "apply", VOLUME);
     List<Long> kept = gids();
     assertThat(kept).contains(5000L, 60_000L).hasSizeBetween(16_000, 17_500);
     assertRestored(60_000, "--gid", "60000");
     assertThat(group.backstay("apply", VOLUME, "--gid", "60000", "--yes").error().toString())
         .contains("locked");
-    group.succeed("apply", VOLUME, "--gid", "5000", "--yes");
+    group.runChecked("apply", VOLUME, "--gid", "5000", "--yes");
     assertThat(gids().getFirst()).isEqualTo(5000);
     assertRestored(aged.lastGid(), "--gid", Long.toString(aged.lastGid()));
     assertArchiveDidNotCrash();
@@ -198,11 +198,11 @@ class AgedGroupIT {
    */
   private void assertUploaded(long... snapshots) throws IOException {
     Path passphrase = group.addDirectoryBucket("usb", directory);
-    group.succeed("replicate", VOLUME, "--to", "usb");
+    group.runChecked("replicate", VOLUME, "--to", "usb");
     assertThat(gids("--archive", "usb")).hasSizeBetween(24, 45);
     for (long gid : snapshots) {
       Path file = directory.resolve("downloaded.img");
-      group.succeed(
+      group.runChecked(
           "bucket",
           "restore",
           directory.resolve("usb").toString(),
@@ -225,17 +225,17 @@ class AgedGroupIT {
           ByteBuffer.wrap(new byte[] {1, 2, 3}), (long) aged.blocks(1)[0] * AgedVolume.BLOCK_BYTES);
     }
     String gid = Long.toString(aged.secondImageGid() + 10);
-    assertThat(group.backstay("verify", VOLUME, "--gid", gid).exit()).isNotZero();
-    group.succeed("repair", "start", VOLUME, "--archive", "a0", "--from", "a1");
-    group.succeed("verify", VOLUME, "--gid", gid);
+    assertThat(group.backstay("verify", VOLUME, "--gid", gid).exitCode()).isNotZero();
+    group.runChecked("repair", "start", VOLUME, "--archive", "a0", "--from", "a1");
+    group.runChecked("verify", VOLUME, "--gid", gid);
   }
 
   private void recoverLostVolume() throws Exception {
     Path data = Age.data(group.directory(), VOLUME);
-    group.succeed("volume", "stop", VOLUME, "--yes");
+    group.runChecked("volume", "stop", VOLUME, "--yes");
     Files.delete(data);
     group.killAndAwaitNext("s0");
-    group.succeed("recover", "run", "--yes");
+    group.runChecked("recover", "run", "--yes");
     Age.compare(data, aged.lastGid());
   }
 
@@ -244,19 +244,19 @@ class AgedGroupIT {
   }
 
   private List<Long> gids(String... options) {
-    JsonNode points = group.succeed(words(List.of("point", "list", VOLUME), options));
+    JsonNode points = group.runChecked(words(List.of("point", "list", VOLUME), options));
     return points.valueStream().map(point -> point.path("gid").asLong()).toList();
   }
 
   private void assertRestored(long gid, String... which) throws IOException {
     Path file = directory.resolve("restored-" + gid + ".img");
-    group.succeed(words(List.of("restore", VOLUME, "--to", file.toString()), which));
+    group.runChecked(words(List.of("restore", VOLUME, "--to", file.toString()), which));
     Age.compare(file, gid);
     Files.delete(file);
   }
 
   private void assertExported(long gid) throws Exception {
-    JsonNode export = group.succeed("export", "open", VOLUME, "--gid", Long.toString(gid));
+    JsonNode export = group.runChecked("export", "open", VOLUME, "--gid", Long.toString(gid));
     Path file = directory.resolve("exported.img");
     Process copy =
         new ProcessBuilder("nbdcopy", export.path("nbdUri").asText(), file.toString())
@@ -264,7 +264,7 @@ class AgedGroupIT {
             .start();
     assertThat(copy.waitFor()).isZero();
     Age.compare(file, gid);
-    group.succeed("export", "close", VOLUME, export.path("name").asText());
+    group.runChecked("export", "close", VOLUME, export.path("name").asText());
   }
 
   private static String[] words(List<String> first, String... more) {

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -48,13 +48,13 @@ class AnyHostDiesIT {
   private static final String INSTALL =
       "apt-get install --yes --no-install-recommends /backstay.deb";
   private static final String PASS = "echo 'a long passphrase' >pass";
-  private static final String TOLD = "/var/lib/backstay/told";
+  private static final String NOTIFIED = "/var/lib/backstay/told";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(5);
 
   /** Time for starting the runs of a trial. */
   private static final Duration LEAD = Duration.ofSeconds(20);
 
-  private final Time time = Time.system();
+  private final Env env = Env.system();
   private final List<String> acknowledged = new ArrayList<>();
   private RealHosts hosts;
   private HostVolume written;
@@ -103,7 +103,7 @@ class AnyHostDiesIT {
       assertThat(on(host, "find /var/lib/backstay/group/certs -name '[cw]*.crt' ! -user backstay"))
           .isEmpty();
     for (String host : NODES)
-      on(host, "backstay notify set --command '(cat; echo) >>%s'".formatted(TOLD));
+      on(host, "backstay notify set --command '(cat; echo) >>%s'".formatted(NOTIFIED));
     awaitHealthy();
   }
 
@@ -225,7 +225,7 @@ class AnyHostDiesIT {
                 "backstay kit restore --passphrase-file pass",
                 "backstay snapshot take written"));
     assertThat(
-            Cbor.json()
+            Cbor.jsonMapper()
                 .readTree(on(DATA, "backstay -o json schedule list"))
                 .findValuesAsText("schedule"))
         .containsExactlyInAnyOrderElementsOf(acknowledged);
@@ -264,7 +264,7 @@ class AnyHostDiesIT {
 
   private void outage(String what, String host, Fault begin, Fault end)
       throws IOException, InterruptedException {
-    for (String node : NODES) on(node, "rm -f " + TOLD);
+    for (String node : NODES) on(node, "rm -f " + NOTIFIED);
     trial(what, host, begin, this::awaitNotification, end);
   }
 
@@ -274,20 +274,20 @@ class AnyHostDiesIT {
     String schedule = "due-" + ++trials;
     on(DATA, fill("scheduled"));
     int points = scheduledPoints();
-    Instant due = time.now().plus(LEAD).plusSeconds(60).truncatedTo(ChronoUnit.MINUTES);
+    Instant due = env.now().plus(LEAD).plusSeconds(60).truncatedTo(ChronoUnit.MINUTES);
     acknowledge(
         schedule,
         "--run backup-hash --volumes scheduled --time-zone UTC --at "
             + LocalTime.ofInstant(due, ZoneOffset.UTC));
-    time.sleep(Duration.between(time.now(), due.minus(LEAD)));
+    env.sleep(Duration.between(env.now(), due.minus(LEAD)));
     startRuns();
 
-    long begun = time.nanos();
+    long begun = env.nanoTime();
     begin.on(host);
     try {
       // The leader answers only after a majority has confirmed it.
       asOperator("catalog export /srv/export-" + trials);
-      long answered = time.nanos();
+      long answered = env.nanoTime();
       acknowledge("during-" + trials);
       asOperator("snapshot take written");
       System.out.printf(
@@ -297,7 +297,7 @@ class AnyHostDiesIT {
           host.equals(before.path("activeHost").asText()) ? " active," : "",
           what,
           seconds(answered - begun),
-          seconds(time.nanos() - begun));
+          seconds(env.nanoTime() - begun));
       awaitRuns();
       // Count restore points, because a failover erases Temporal's record of finished runs.
       await("the run of " + schedule, () -> scheduledPoints() > points);
@@ -342,7 +342,7 @@ class AnyHostDiesIT {
       // comparisons below still check that the run succeeded.
       String output = on(DATA, "cat /srv/%s.out".formatted(run));
       if (Files.readString(exit).equals("0\n")) continue;
-      JsonNode error = Cbor.json().readTree(output.lines().toList().getLast()).path("error");
+      JsonNode error = Cbor.jsonMapper().readTree(output.lines().toList().getLast()).path("error");
       assertThat(error.path("code").asText()).as(output).isEqualTo("outcome-unknown");
     }
     on(DATA, "cmp /srv/still /srv/still.restored");
@@ -375,8 +375,8 @@ class AnyHostDiesIT {
           for (String host : NODES) {
             // A host without power has no files to read.
             if (host.equals(victim) && !hosts.isUp(host)) continue;
-            Path told = hosts.at(host, TOLD);
-            if (Files.exists(told) && Files.size(told) > 0) return true;
+            Path notified = hosts.at(host, NOTIFIED);
+            if (Files.exists(notified) && Files.size(notified) > 0) return true;
           }
           return false;
         });
@@ -389,7 +389,7 @@ class AnyHostDiesIT {
     await(
         "a healthy group",
         () ->
-            Cbor.json()
+            Cbor.jsonMapper()
                 .readTree(operator("-o json doctor").out())
                 .get("findings")
                 .findValuesAsText("kind")
@@ -439,22 +439,22 @@ class AnyHostDiesIT {
   }
 
   private JsonNode asOperator(String command) throws IOException, InterruptedException {
-    return Cbor.json().readTree(on(DATA, "backstay --dir /alice -o json " + command));
+    return Cbor.jsonMapper().readTree(on(DATA, "backstay --dir /alice -o json " + command));
   }
 
   private void await(String what, Condition condition) throws IOException, InterruptedException {
-    long end = time.nanos() + AWAIT_MAX.toNanos();
+    long end = env.nanoTime() + AWAIT_MAX.toNanos();
     while (!condition.holds()) {
-      if (time.nanos() - end > 0)
+      if (env.nanoTime() - end > 0)
         throw new AssertionError("no sign of %s%n%s".formatted(what, operator("doctor")));
-      time.sleep(Duration.ofSeconds(1));
+      env.sleep(Duration.ofSeconds(1));
     }
   }
 
   private void timed(String what, Part part) throws IOException, InterruptedException {
-    long begun = time.nanos();
+    long begun = env.nanoTime();
     part.run();
-    System.out.printf("| %s | %d s |%n", what, seconds(time.nanos() - begun));
+    System.out.printf("| %s | %d s |%n", what, seconds(env.nanoTime() - begun));
   }
 
   private static long seconds(long nanos) {

@@ -3,8 +3,8 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.Answer;
-import io.backstay.cli.harness.ThreeHosts;
+import io.backstay.cli.harness.CliResult;
+import io.backstay.cli.harness.ThreeHostGroup;
 import io.backstay.twin.Prerequisites;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -18,20 +18,20 @@ import org.junit.jupiter.api.io.TempDir;
 class CatalogCommandsIT {
   @TempDir private Path directory;
 
-  private static String code(Answer answer) {
-    return answer.error().path("code").asText();
+  private static String code(CliResult cliResult) {
+    return cliResult.error().path("code").asText();
   }
 
   @Test
   void changesSurviveALockoutNewNodesAndTheReturnToOneNode() throws Exception {
     Prerequisites.requireTemporal();
     try (LiveGroup first = new LiveGroup(directory.resolve("group"))) {
-      ThreeHosts hosts = ThreeHosts.start(first, System.out::println);
-      hosts.awaitSettled();
+      ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
+      hosts.awaitHealthyLeader();
       assertThat(first.backstay("catalog", "status").fitting("catalog-status").path("nodes"))
           .hasSize(3);
       Path disk = Volumes.make(directory.resolve("vol0.img"), 4, 10);
-      first.succeed(
+      first.runChecked(
           "volume",
           "add",
           "vol0",
@@ -57,17 +57,17 @@ class CatalogCommandsIT {
                   .fitting("catalog-inspect")
                   .at("/0/files/voters"))
           .hasSize(3);
-      assertThat(code(first.ask("catalog", "recover", "--yes"))).isEqualTo("wrong-state");
-      assertThat(code(first.ask("catalog", "remove", "drill2"))).isEqualTo("wrong-state");
+      assertThat(code(first.runJson("catalog", "recover", "--yes"))).isEqualTo("wrong-state");
+      assertThat(code(first.runJson("catalog", "remove", "drill2"))).isEqualTo("wrong-state");
 
       first
           .backstay("catalog", "recover", "--without", "drill2", "--from", export, "--yes")
           .fitting("catalog-recover");
-      assertThat(first.succeed("catalog", "status").path("nodes")).hasSize(1);
-      first.succeed("backup", "full", "vol0");
+      assertThat(first.runChecked("catalog", "status").path("nodes")).hasSize(1);
+      first.runChecked("backup", "full", "vol0");
 
-      assertThat(first.succeed("catalog", "add", "drill2", "drill3").path("nodes")).hasSize(3);
-      first.succeed(
+      assertThat(first.runChecked("catalog", "add", "drill2", "drill3").path("nodes")).hasSize(3);
+      first.runChecked(
           "schedule",
           "add",
           "nightly",
@@ -77,10 +77,11 @@ class CatalogCommandsIT {
           "vol0",
           "--every",
           "7d");
-      assertThat(first.succeed("catalog", "remove", "drill2", "drill3").path("nodes")).hasSize(1);
-      assertThat(first.succeed("schedule", "list").findValuesAsText("schedule"))
+      assertThat(first.runChecked("catalog", "remove", "drill2", "drill3").path("nodes"))
+          .hasSize(1);
+      assertThat(first.runChecked("schedule", "list").findValuesAsText("schedule"))
           .contains("nightly");
-      first.succeed("backup", "hash", "vol0");
+      first.runChecked("backup", "hash", "vol0");
     }
   }
 }

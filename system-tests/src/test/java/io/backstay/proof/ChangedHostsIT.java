@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -64,7 +64,7 @@ class ChangedHostsIT {
       RealHosts.Answer answer = hosts.run(host, lines);
       if (answer.exit() == 0 == succeeds) return answer;
       if (System.nanoTime() > end) throw new AssertionError(answer.toString());
-      Time.system().sleep(Duration.ofSeconds(1));
+      Env.system().sleep(Duration.ofSeconds(1));
     }
   }
 

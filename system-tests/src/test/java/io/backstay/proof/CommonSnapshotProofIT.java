@@ -54,7 +54,7 @@ class CommonSnapshotProofIT {
       throws InterruptedException {
     long acknowledged = records.awaitNext();
     JsonNode result =
-        group.succeed("snapshot", "take", "vol0", "vol1", "--label", label, "--no-wait");
+        group.runChecked("snapshot", "take", "vol0", "vol1", "--label", label, "--no-wait");
     return new Taken(label, result.path("time").asText(), acknowledged);
   }
 }

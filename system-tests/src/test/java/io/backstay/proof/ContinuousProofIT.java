@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
 import io.backstay.proof.ContinuousVolume.Point;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,7 +79,7 @@ class ContinuousProofIT {
         for (String party : parties) {
           group.killAndAwaitNext(party);
           kills++;
-          volume.writes().awaitMore(SOME_WRITES);
+          volume.writes().awaitMoreWrites(SOME_WRITES);
         }
       }
       volume.awaitPoints(IMAGES_MAX / 2);
@@ -110,7 +110,7 @@ class ContinuousProofIT {
           "much newer gids have come by p1",
           () -> latest(volume) > before + old.size() / 2 + NEWER_DIFFS);
       long oldest = volume.points("a1").getFirst().gid();
-      group.succeed("apply", "gap", "--gid", "" + before, "--archive", "a0", "--yes");
+      group.runChecked("apply", "gap", "--gid", "" + before, "--archive", "a0", "--yes");
       merge("gap", oldest, before);
 
       resumeSupervisor();
@@ -120,7 +120,7 @@ class ContinuousProofIT {
 
       List<Point> points = volume.points("a0");
       long applied = points.get(points.size() / 2).gid();
-      group.succeed("apply", "gap", "--gid", "" + applied, "--archive", "a0", "--yes");
+      group.runChecked("apply", "gap", "--gid", "" + applied, "--archive", "a0", "--yes");
       List<String> files = kept(volume);
       killWithoutSuccessor("p0");
       for (Path copy : old) Files.copy(copy, spool.resolve(copy.getFileName()));
@@ -135,7 +135,8 @@ class ContinuousProofIT {
   /** Merges at a1. */
   private void merge(String volume, long from, long to) throws IOException, InterruptedException {
     String[] span = {"--between", Long.toString(from), Long.toString(to)};
-    group.succeed("merge", volume, span[0], span[1], span[2], span[3], "--archive", "a1", "--yes");
+    group.runChecked(
+        "merge", volume, span[0], span[1], span[2], span[3], "--archive", "a1", "--yes");
   }
 
   /** Leaves p0 killed and both archives stopped. */
@@ -158,7 +159,7 @@ class ContinuousProofIT {
     volume.await(
         "p1 takes the log, and both archives see a gap",
         () ->
-            volume.show().path("hops").path("storage").path("proxy").asText().equals("p1")
+            volume.status().path("hops").path("storage").path("proxy").asText().equals("p1")
                 && volume.shown("a0").path("chain").hasNonNull("missing")
                 && volume.shown("a1").path("chain").hasNonNull("missing"));
   }
@@ -174,7 +175,7 @@ class ContinuousProofIT {
   }
 
   private static long latest(ContinuousVolume volume) throws IOException, InterruptedException {
-    return volume.show().path("log").path("newestCut").path("gid").asLong();
+    return volume.status().path("log").path("newestCut").path("gid").asLong();
   }
 
   private static long diffsIn(Path directory) throws IOException {
@@ -231,7 +232,7 @@ class ContinuousProofIT {
       volume.backUp();
       volume.writes().pause();
       long gid = volume.snapshot("rest");
-      Instant first = Time.system().now();
+      Instant first = Env.system().now();
 
       volume.await(
           "what is restorable is the volume later, too", () -> upToDateAt(volume).isAfter(first));
@@ -244,7 +245,7 @@ class ContinuousProofIT {
   /** Returns a time far in the past if the archive did not answer. */
   private static Instant upToDateAt(ContinuousVolume volume)
       throws IOException, InterruptedException {
-    var told = volume.show().path("upToDateAt");
-    return told.isTextual() ? Instant.parse(told.asText()) : Instant.EPOCH;
+    var notified = volume.status().path("upToDateAt");
+    return notified.isTextual() ? Instant.parse(notified.asText()) : Instant.EPOCH;
   }
 }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.SteadyClient;
-import io.backstay.cli.harness.WrittenVolume;
+import io.backstay.cli.harness.ContinuousWriter;
+import io.backstay.cli.harness.WorkloadVolume;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,11 +22,11 @@ import java.util.Random;
 import java.util.SplittableRandom;
 
 /** A logged volume of a real group, and comparisons of its points with what a client wrote. */
-final class ContinuousVolume extends WrittenVolume {
+final class ContinuousVolume extends WorkloadVolume {
   static final int MEBIBYTES = 24;
   static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
 
-  private static final Duration LOOK_EVERY = Duration.ofMillis(300);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(300);
 
   /** Long enough even if every check is slow because a server does not answer. */
   private static final Duration AWAIT_MAX = Duration.ofMinutes(2);
@@ -57,12 +57,12 @@ final class ContinuousVolume extends WrittenVolume {
     options.addAll(List.of("--tail-size", "8M", "--cut-interval", "1s"));
     options.addAll(List.of("--archive", String.join(",", archives)));
     ContinuousVolume volume = new ContinuousVolume(group, name, archives, seed);
-    volume.add(options.toArray(String[]::new));
+    volume.addToGroup(options.toArray(String[]::new));
     volume.writes().start();
     return volume;
   }
 
-  SteadyClient<?> writes() {
+  ContinuousWriter<?> writes() {
     return writer().client();
   }
 
@@ -71,19 +71,19 @@ final class ContinuousVolume extends WrittenVolume {
    * until they finish.
    */
   void backUp() {
-    group.succeed("backup", "full", name);
+    group.runChecked("backup", "full", name);
     for (String archive : archives.subList(1, archives.size()))
-      group.succeed("run", "wait", "replicate/%s/%s".formatted(name, archive));
+      group.runChecked("run", "wait", "replicate/%s/%s".formatted(name, archive));
   }
 
   @Override
-  public JsonNode show() {
-    return group.succeed("volume", "show", name).path("volume");
+  public JsonNode status() {
+    return group.runChecked("volume", "show", name).path("volume");
   }
 
   /** The state of one archive, as {@code status} shows it. */
   JsonNode shown(String archive) throws IOException, InterruptedException {
-    for (JsonNode one : show().path("hops").path("archives"))
+    for (JsonNode one : status().path("hops").path("archives"))
       if (one.path("server").asText().equals(archive)) return one;
     throw new AssertionError(archive + " is no archive of " + name);
   }
@@ -95,7 +95,7 @@ final class ContinuousVolume extends WrittenVolume {
 
   /** Takes a snapshot, waits until it is restorable, and returns its gid. */
   long snapshot(String label) throws IOException, InterruptedException {
-    JsonNode taken = group.succeed("snapshot", "take", name, "--label", label);
+    JsonNode taken = group.runChecked("snapshot", "take", name, "--label", label);
     assertThat(taken.path("restorable").asBoolean()).as("%s", taken).isTrue();
     return taken.path("gid").asLong();
   }
@@ -114,11 +114,11 @@ final class ContinuousVolume extends WrittenVolume {
   }
 
   void await(String what, Condition condition) throws IOException, InterruptedException {
-    long begun = Time.system().nanos();
+    long begun = Env.system().nanoTime();
     while (!condition.holds()) {
-      if (Time.system().nanos() - begun > AWAIT_MAX.toNanos())
-        throw new AssertionError("not seen: %s%n%s%s".formatted(what, show(), group.logs()));
-      Time.system().sleep(LOOK_EVERY);
+      if (Env.system().nanoTime() - begun > AWAIT_MAX.toNanos())
+        throw new AssertionError("not seen: %s%n%s%s".formatted(what, status(), group.logs()));
+      Env.system().sleep(POLL_INTERVAL);
     }
   }
 
@@ -127,7 +127,7 @@ final class ContinuousVolume extends WrittenVolume {
 
   List<Point> points(String archive) throws IOException, InterruptedException {
     List<Point> points = new ArrayList<>();
-    for (JsonNode one : group.succeed("point", "list", name, "--archive", archive))
+    for (JsonNode one : group.runChecked("point", "list", name, "--archive", archive))
       points.add(
           new Point(archive, one.path("gid").asLong(), Instant.parse(one.path("time").asText())));
     return points;
@@ -144,7 +144,7 @@ final class ContinuousVolume extends WrittenVolume {
           number + " points at " + archive,
           () -> {
             LiveGroup.Ran answer = group.backstay(list);
-            return answer.exit() == 0 && answer.json().size() >= number;
+            return answer.exitCode() == 0 && answer.json().size() >= number;
           });
     }
   }
@@ -175,7 +175,7 @@ final class ContinuousVolume extends WrittenVolume {
 
   Restored restore(String... options) throws IOException, InterruptedException {
     Path target = newTarget();
-    JsonNode answer = group.succeed(restoring(target, options));
+    JsonNode answer = group.runChecked(restoring(target, options));
     byte[] image = Files.readAllBytes(target);
     Files.delete(target);
     return new Restored(answer, image);
@@ -204,7 +204,7 @@ final class ContinuousVolume extends WrittenVolume {
   byte[] exported(Point point) throws IOException, InterruptedException {
     String gid = Long.toString(point.gid);
     JsonNode export =
-        group.succeed("export", "open", name, "--gid", gid, "--archive", point.archive);
+        group.runChecked("export", "open", name, "--gid", gid, "--archive", point.archive);
     byte[] image = read(export);
     close(export);
     return image;
@@ -234,12 +234,12 @@ final class ContinuousVolume extends WrittenVolume {
   void close(JsonNode export) throws IOException, InterruptedException {
     String server = export.path("archive").asText();
     String closed = export.path("name").asText();
-    group.succeed("export", "close", name, closed, "--archive", server, "--yes");
+    group.runChecked("export", "close", name, closed, "--archive", server, "--yes");
   }
 
   /** Compares an image with the writes up to that moment. */
   void assertWritten(Instant moment, byte[] image) throws IOException {
-    assertThat(writer().difference(moment, new ByteArrayInputStream(image))).isEmpty();
+    assertThat(writer().findDifference(moment, new ByteArrayInputStream(image))).isEmpty();
   }
 
   /**
@@ -259,7 +259,7 @@ final class ContinuousVolume extends WrittenVolume {
   void assertStoragesAreEqual() throws Exception {
     writes().pause();
     for (String storage : writer().storages())
-      try (RawClient client = client(address(storage))) {
+      try (RawClient client = client(nbdUri(storage))) {
         assertWritten(Instant.MAX, read(client));
       }
   }

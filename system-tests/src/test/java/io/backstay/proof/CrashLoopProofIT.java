@@ -47,13 +47,13 @@ class CrashLoopProofIT {
     String options = System.getenv().getOrDefault("BACKSTAY_JAVA_OPTS", "") + " @" + javaOptions;
     group = LiveGroup.launched(directory.resolve("group"), Map.of("BACKSTAY_JAVA_OPTS", options));
     source = Volumes.make(directory.resolve("vol0.img"), 16, 42);
-    group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
+    group.runChecked("backup", "full", "vol0");
   }
 
   @BeforeEach
   void aRestartEndsTheFinding() throws Exception {
-    group.succeed("server", "restart", "a0");
+    group.runChecked("server", "restart", "a0");
     assertThat(group.backstay("doctor").out()).doesNotContain("server-crashing");
   }
 
@@ -74,23 +74,24 @@ class CrashLoopProofIT {
     JsonNode finding = finding();
     assertThat(finding.path("evidence").toString())
         .contains("a0 has crashed 3 times", "killed by SIGKILL");
-    assertThat(group.backstay("check").exit()).isEqualTo(CRITICAL);
-    assertThat(group.backstay("check", "vol0").exit()).isEqualTo(CRITICAL);
+    assertThat(group.backstay("check").exitCode()).isEqualTo(CRITICAL);
+    assertThat(group.backstay("check", "vol0").exitCode()).isEqualTo(CRITICAL);
     assertThat(group.backstay("status").fitting("status").findValues("crashes")).hasSize(1);
     assertThat(metrics()).containsPattern("backstay_server_crashes\\{.*} 3");
     Path other = directory.resolve("other");
-    group.succeed("restore", "vol0", "--to", other.toString());
+    group.runChecked("restore", "vol0", "--to", other.toString());
     Volumes.assertSameBytes(source, other);
 
     awaitWriting(run); // Crashes alone never fail an operation.
-    assertThat(group.succeed("run", "cancel", run).path("state").asText()).isEqualTo("CANCELLED");
+    assertThat(group.runChecked("run", "cancel", run).path("state").asText())
+        .isEqualTo("CANCELLED");
   }
 
   @Test
   void anArchiveOutOfHeapIsAFindingAndItsWorkCanBeCancelledWhileItIsDown() throws Exception {
     String run = startCrawlingRestore("no-heap");
     awaitWriting(run);
-    group.succeed("export", "open", "vol0", "--name", "old");
+    group.runChecked("export", "open", "vol0", "--name", "old");
     Files.writeString(javaOptions, "-Xms7m -Xmx7m -Xmn1m");
     crash();
 
@@ -99,26 +100,27 @@ class CrashLoopProofIT {
     Await.until("the finding", () -> group.backstay("doctor").out().contains("a0 has crashed"));
     assertThat(finding().path("evidence").toString()).contains("out of memory");
     assertThat(finding().path("first").asText()).contains("BACKSTAY_HEAP");
-    assertThat(group.backstay("check").exit()).isEqualTo(CRITICAL);
+    assertThat(group.backstay("check").exitCode()).isEqualTo(CRITICAL);
 
     // Without the worker, only the catalog can notify the archive of the cancellation.
     long worker = group.pid("w0");
     LiveGroup.signal("STOP", worker);
     try {
       Files.writeString(javaOptions, "");
-      group.succeed("export", "close", "vol0", "old");
+      group.runChecked("export", "close", "vol0", "old");
       Await.until("the end of the restore", () -> states().contains("a0 ARCHIVED"));
     } finally {
       LiveGroup.signal("CONT", worker);
     }
-    Await.until("the end of the run", () -> group.succeed("run", "show", run).hasNonNull("ended"));
-    assertThat(group.succeed("run", "show", run).path("state").asText()).isEqualTo("CANCELLED");
+    Await.until(
+        "the end of the run", () -> group.runChecked("run", "show", run).hasNonNull("ended"));
+    assertThat(group.runChecked("run", "show", run).path("state").asText()).isEqualTo("CANCELLED");
   }
 
   private String startCrawlingRestore(String name) {
     String target = directory.resolve(name).toString();
     return group
-        .succeed("restore", "vol0", "--to", target, "--rate-limit", CRAWLING, "--detach")
+        .runChecked("restore", "vol0", "--to", target, "--rate-limit", CRAWLING, "--detach")
         .path("workflowId")
         .asText();
   }
@@ -134,9 +136,9 @@ class CrashLoopProofIT {
 
   /** Unlike {@link LiveGroup#kill}, this counts as a crash. */
   private void crash() {
-    ProcessIdentity process = group.process("a0").orElseThrow();
+    ProcessIdentity process = group.findProcess("a0").orElseThrow();
     ProcessHandle.of(process.pid()).orElseThrow().destroyForcibly();
-    Await.until("the end of a0", () -> !ProcessTable.ofThisMachine().alive(process));
+    Await.until("the end of a0", () -> !ProcessTable.ofThisHost().isAlive(process));
   }
 
   /** The only finding about the archive. */
@@ -165,7 +167,7 @@ class CrashLoopProofIT {
   }
 
   private String metrics() throws IOException {
-    JsonNode config = Cbor.json().readTree(group.layout().config("a0").toFile());
+    JsonNode config = Cbor.jsonMapper().readTree(group.layout().configFile("a0").toFile());
     URI page = URI.create("http://%s/metrics".formatted(config.path("metricsListen").asText()));
     try (InputStream text = page.toURL().openStream()) {
       return new String(text.readAllBytes(), StandardCharsets.UTF_8);

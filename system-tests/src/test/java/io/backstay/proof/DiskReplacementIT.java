@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.Answer;
-import io.backstay.device.LinuxMounts;
-import io.backstay.device.Tools;
-import io.backstay.model.PoolScheme;
+import io.backstay.cli.harness.CliResult;
+import io.backstay.device.LinuxPoolMounts;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.ErasureScheme;
 import io.backstay.pool.Pool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Await;
 import io.backstay.twin.Sample;
 import io.backstay.wire.Cbor;
@@ -54,13 +54,13 @@ class DiskReplacementIT {
     try {
       if (group != null) group.close();
     } finally {
-      for (Path at : mounted) DiskTroubleIT.sh("umount --lazy " + at);
+      for (Path at : mounted) DiskErrorIT.sh("umount --lazy " + at);
     }
   }
 
   @Test
   void aPoolIsRepairedAndItsDisksAreReplacedWithTheDocumentedCommands() throws Exception {
-    DiskTroubleIT.needRootAnd("mount");
+    DiskErrorIT.needRootAnd("mount");
     List<String> slots = new ArrayList<>();
     for (int slot = 1; slot <= 6; slot++) slots.add(plug(slot, newDisk()));
     group =
@@ -71,7 +71,7 @@ class DiskReplacementIT {
             "--disks",
             "a0=" + String.join(",", slots));
     source = Volumes.make(directory.resolve("source"), IMAGE_MEBIBYTES, Sample.seed());
-    group.succeed(
+    group.runChecked(
         "volume",
         "add",
         "vol0",
@@ -81,7 +81,7 @@ class DiskReplacementIT {
         source.toString(),
         "--archive",
         "a0");
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("backup", "full", "vol0");
 
     aPlainArchiveSaysThatItHasNoPool();
     aCorruptShardIsFoundAndRepaired();
@@ -98,7 +98,7 @@ class DiskReplacementIT {
             "disk init a1 /mnt/d",
             "disk fail a1 /mnt/d --yes",
             "object verify vol0 --archive a1"))
-      assertThat(group.ask(line.split(" ")).error().path("message").asText())
+      assertThat(group.runJson(line.split(" ")).error().path("message").asText())
           .isEqualTo("a1 has no pool of disks");
   }
 
@@ -114,30 +114,30 @@ class DiskReplacementIT {
             .orElseThrow();
     flipABitInTheLargestFile(disks.get(2));
 
-    Answer found = group.run("object", "verify", image);
-    assertThat(found.exit()).as("%s", found).isEqualTo(9);
+    CliResult found = group.run("object", "verify", image);
+    assertThat(found.exitCode()).as("%s", found).isEqualTo(9);
     assertThat(found.out())
         .contains("CORRUPT on " + slot(2), "recoverable: yes (5 of 6 shards intact)");
 
     JsonNode repaired = group.backstay("object", "repair", "vol0").fitting("object-check");
     assertThat(repaired.at("/found/repaired").asInt()).isOne();
     assertThat(repaired.at("/found/reports")).hasSize(1);
-    group.succeed("object", "verify", "vol0");
+    group.runChecked("object", "verify", "vol0");
   }
 
   private void aDiskIsReplacedInFiveSteps() throws Exception {
     Path old = pull(3);
     Await.until("the disk is missing", () -> state(3).equals("MISSING"));
 
-    JsonNode unconfirmed = group.ask("disk", "fail", "a0", slot(3)).error();
+    JsonNode unconfirmed = group.runJson("disk", "fail", "a0", slot(3)).error();
     assertThat(unconfirmed.toString()).contains("on the disk " + slot(3));
     assertThat(unconfirmed.path("next").toString()).contains("--yes");
-    assertThat(group.ask("disk", "fail", "a0", slot(1)).error().toString())
+    assertThat(group.runJson("disk", "fail", "a0", slot(1)).error().toString())
         .contains("on the healthy disk " + slot(1));
-    Answer failed = group.run("disk", "fail", "a0", slot(3), "--yes");
-    assertThat(failed.exit()).as("%s", failed).isZero();
+    CliResult failed = group.run("disk", "fail", "a0", slot(3), "--yes");
+    assertThat(failed.exitCode()).as("%s", failed).isZero();
     assertThat(failed.out()).contains("backstay disk init a0 " + slot(3));
-    assertThat(group.ask("disk", "fail", "a0", slot(1), "--yes").error().toString())
+    assertThat(group.runJson("disk", "fail", "a0", slot(1), "--yes").error().toString())
         .contains("is healthy");
 
     unsuitableDisksAreRefused(old);
@@ -146,7 +146,7 @@ class DiskReplacementIT {
     group.backstay("disk", "init", "a0", slot(3)).fitting("disk-init");
 
     String run =
-        group.succeed("disk", "add", "a0", slot(3), "--detach").path("workflowId").asText();
+        group.runChecked("disk", "add", "a0", slot(3), "--detach").path("workflowId").asText();
     group.killAndAwaitNext("a0");
     JsonNode added = group.backstay("run", "wait", run).fitting("disk-change");
     assertThat(added.at("/pool/healthy").asBoolean()).as("%s", added).isTrue();
@@ -159,9 +159,9 @@ class DiskReplacementIT {
     Files.writeString(used.resolve("notes.txt"), "somebody's data");
     Path foreign = newDisk();
     Pool.create(
-        new Pool.Settings("other/a0", new PoolScheme(1, 0), List.of(foreign.toString())),
-        new LinuxMounts(new Tools("")),
-        Time.system());
+        new Pool.Settings("other/a0", new ErasureScheme(1, 0), List.of(foreign.toString())),
+        new LinuxPoolMounts(new ProgramRunner("")),
+        Env.system());
     for (Path disk : List.of(used, foreign, stale)) {
       plug(3, disk);
       isRefusedAndUnchanged(disk);
@@ -172,8 +172,8 @@ class DiskReplacementIT {
   private void isRefusedAndUnchanged(Path disk) throws IOException {
     Map<Path, String> before = contents(disk);
     for (String verb : List.of("init", "add")) {
-      Answer refused = group.ask("disk", verb, "a0", slot(3));
-      assertThat(refused.exit()).as("%s", refused).isEqualTo(4);
+      CliResult refused = group.runJson("disk", verb, "a0", slot(3));
+      assertThat(refused.exitCode()).as("%s", refused).isEqualTo(4);
       assertThat(refused.error().path("message").asText()).contains(slot(3));
     }
     assertThat(contents(disk)).isEqualTo(before);
@@ -190,8 +190,8 @@ class DiskReplacementIT {
   private void withThreeDisksMissingNoneIsGivenUpByMistake() throws Exception {
     pull(4);
     Await.until("the pool is unavailable", () -> poolState().equals("UNAVAILABLE"));
-    Answer refused = group.ask("disk", "fail", "a0", slot(4), "--yes", "--accept-loss");
-    assertThat(refused.exit()).as("%s", refused).isEqualTo(4);
+    CliResult refused = group.runJson("disk", "fail", "a0", slot(4), "--yes", "--accept-loss");
+    assertThat(refused.exitCode()).as("%s", refused).isEqualTo(4);
     assertThat(refused.err()).contains("only 3 disks would be left");
 
     for (int slot : List.of(1, 2, 4)) plug(slot, disks.get(slot));
@@ -200,25 +200,25 @@ class DiskReplacementIT {
 
   private void aDiskIsDrainedOntoASpare() throws Exception {
     plug(7, newDisk());
-    group.succeed("disk", "init", "a0", slot(7));
-    group.succeed("disk", "add", "a0", slot(7));
-    group.succeed("disk", "drain", "a0", slot(5));
+    group.runChecked("disk", "init", "a0", slot(7));
+    group.runChecked("disk", "add", "a0", slot(7));
+    group.runChecked("disk", "drain", "a0", slot(5));
     pull(5);
     assertThat(state(5)).isEmpty();
-    group.succeed("object", "verify", "vol0");
+    group.runChecked("object", "verify", "vol0");
     restoreIsRight("restored-2");
   }
 
   private void restoreIsRight(String name) throws IOException {
     Path restored = directory.resolve(name);
-    group.succeed("restore", "vol0", "--to", restored.toString());
+    group.runChecked("restore", "vol0", "--to", restored.toString());
     assertThat(Files.mismatch(source, restored)).isEqualTo(-1);
   }
 
   /** Missing while the archive restarts. */
   private JsonNode pool() {
     LiveGroup.Ran status = group.backstay("disk", "status", "a0");
-    return (status.exit() == 0 ? status.fitting("disk-status") : status.json()).at("/0/pool");
+    return (status.exitCode() == 0 ? status.fitting("disk-status") : status.json()).at("/0/pool");
   }
 
   private String poolState() {
@@ -248,12 +248,12 @@ class DiskReplacementIT {
   }
 
   private void mount(String what, Path at) throws Exception {
-    assertThat(DiskTroubleIT.sh("mount %s %s".formatted(what, at))).isZero();
+    assertThat(DiskErrorIT.sh("mount %s %s".formatted(what, at))).isZero();
     mounted.push(at);
   }
 
   private Path pull(int slot) throws Exception {
-    assertThat(DiskTroubleIT.sh("umount --lazy " + slot(slot))).isZero();
+    assertThat(DiskErrorIT.sh("umount --lazy " + slot(slot))).isZero();
     mounted.remove(Path.of(slot(slot)));
     return disks.get(slot);
   }
@@ -273,7 +273,7 @@ class DiskReplacementIT {
 
   private static void flipABitInTheLargestFile(Path disk) throws IOException {
     File largest;
-    try (Stream<Path> all = Files.walk(disk.resolve(LinuxMounts.DIRECTORY).resolve("shards"))) {
+    try (Stream<Path> all = Files.walk(disk.resolve(LinuxPoolMounts.DIRECTORY).resolve("shards"))) {
       largest = all.map(Path::toFile).max(Comparator.comparingLong(File::length)).orElseThrow();
     }
     try (RandomAccessFile file = new RandomAccessFile(largest, "rw")) {

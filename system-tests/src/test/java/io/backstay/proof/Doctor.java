@@ -30,8 +30,8 @@ final class Doctor {
     List<String> treated = new ArrayList<>();
     for (int step = 0; step < STEPS_MAX; step++) {
       LiveGroup.Ran answer = group.backstay("doctor");
-      if (answer.exit() == 0) return treated;
-      assertThat(answer.exit()).as("%s", answer).isEqualTo(10);
+      if (answer.exitCode() == 0) return treated;
+      assertThat(answer.exitCode()).as("%s", answer).isEqualTo(10);
       JsonNode finding = answer.json().path("findings").path(0);
       if (finding.path("needsApproval").asBoolean())
         assertThat(accepted).as("%s", finding).anyMatch(finding.path("loses").asText()::endsWith);
@@ -51,6 +51,6 @@ final class Doctor {
       return;
     }
     assertThat(words[0]).isEqualTo("backstay");
-    group.succeed(Arrays.copyOfRange(words, 1, words.length));
+    group.runChecked(Arrays.copyOfRange(words, 1, words.length));
   }
 }

@@ -31,7 +31,7 @@ class DoctorProofIT {
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0", "a1"), seed)) {
-      volume.writes().rest(REST);
+      volume.writes().writeInterval(REST);
       volume.backUp();
       assertThat(Doctor.heal(group)).isEmpty();
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Sample;
 import io.backstay.wire.Cbor;
@@ -40,9 +40,9 @@ class DrillIT {
   @MethodSource("kinds")
   void everyByteSurvivesTheDrill(String kind, @TempDir Path directory) throws Exception {
     Prerequisites.requireTemporal();
-    Answer ran = CommandLines.run(directory, "-o", "json", "drill", "run", kind);
-    assertThat(ran.exit()).as(ran.err()).isZero();
-    JsonNode result = Cbor.json().readTree(ran.out()).path(0);
+    CliResult ran = CommandLines.run(directory, "-o", "json", "drill", "run", kind);
+    assertThat(ran.exitCode()).as(ran.err()).isZero();
+    JsonNode result = Cbor.jsonMapper().readTree(ran.out()).path(0);
     assertThat(result.path("kind").asText()).isEqualTo(kind);
     assertThat(result.path("bytesCompared").asLong()).isPositive();
     // The report is kept for auditors.

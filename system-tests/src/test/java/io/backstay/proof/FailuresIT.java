@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.parallel.ResourceAccessMode.READ_WRITE;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -79,7 +79,7 @@ class FailuresIT {
     int number = volumes.getAndIncrement();
     String name = "vol" + number;
     Path source = Volumes.make(directory.resolve(name + ".img"), mebibytes, number);
-    group.succeed("volume", "add", name, "--kind", "plain", "--device", source.toString());
+    group.runChecked("volume", "add", name, "--kind", "plain", "--device", source.toString());
     return new Volume(name, source);
   }
 
@@ -104,18 +104,18 @@ class FailuresIT {
   void twoStartsWithTheSameInputAreOneRunAndAnotherInputIsRefusedRuleK2() throws Exception {
     Volume volume = add();
     String[] same = {"backup", "full", volume.name, "--rate-limit", LASTING, "--detach"};
-    JsonNode first = group.succeed(same);
-    JsonNode second = group.succeed(same);
+    JsonNode first = group.runChecked(same);
+    JsonNode second = group.runChecked(same);
     LiveGroup.Ran other = group.backstay("backup", "full", volume.name);
 
     assertThat(first.path("how").asText()).isEqualTo("STARTED");
     assertThat(second.path("how").asText()).isEqualTo("ATTACHED");
     assertThat(second.path("runId")).isEqualTo(first.path("runId"));
-    assertThat(other.exit()).as(other.toString()).isEqualTo(7);
+    assertThat(other.exitCode()).as(other.toString()).isEqualTo(7);
     assertThat(other.error().path("code").asText()).isEqualTo("already-running");
-    group.succeed("run", "cancel", volume.backup());
-    group.succeed("backup", "full", volume.name);
-    assertThat(group.succeed("point", "list", volume.name)).hasSize(1);
+    group.runChecked("run", "cancel", volume.backup());
+    group.runChecked("backup", "full", volume.name);
+    assertThat(group.runChecked("point", "list", volume.name)).hasSize(1);
     assertRestores(volume);
   }
 
@@ -126,10 +126,10 @@ class FailuresIT {
     long durable = Transfers.awaitBackedUp(group, volume.name, SOON);
     LiveGroup.Ran terminated =
         group.temporal("workflow", "terminate", "--workflow-id", volume.backup());
-    assertThat(terminated.exit()).as(terminated.toString()).isZero();
-    assertThat(first.await().exit()).isNotZero();
+    assertThat(terminated.exitCode()).as(terminated.toString()).isZero();
+    assertThat(first.await().exitCode()).isNotZero();
 
-    JsonNode second = group.succeed("backup", "full", volume.name);
+    JsonNode second = group.runChecked("backup", "full", volume.name);
 
     assertThat(second.path("bytesSent").asLong())
         .as("what is durable is not sent again")
@@ -143,13 +143,13 @@ class FailuresIT {
     LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", SLOW);
     Transfers.awaitBackedUp(group, volume.name, SIZE / 4);
     LiveGroup.Ran reset = reset(volume.backup());
-    assertThat(reset.exit()).as(reset.toString()).isZero();
+    assertThat(reset.exitCode()).as(reset.toString()).isZero();
     command.await();
 
-    JsonNode again = group.succeed("run", "wait", volume.backup());
+    JsonNode again = group.runChecked("run", "wait", volume.backup());
 
     assertThat(again.path("gid").asLong(-1)).isZero();
-    assertThat(group.succeed("point", "list", volume.name)).hasSize(1);
+    assertThat(group.runChecked("point", "list", volume.name)).hasSize(1);
     assertRestores(volume);
   }
 
@@ -157,16 +157,16 @@ class FailuresIT {
   void aFinishedAddVolumeReturnsTheSameResultAfterAResetRuleK3() throws Exception {
     Volume volume = add();
     String run = "add-volume/" + volume.name;
-    JsonNode before = group.succeed("run", "wait", run);
+    JsonNode before = group.runChecked("run", "wait", run);
     LiveGroup.Ran reset = reset(run);
-    assertThat(reset.exit()).as(reset.toString()).isZero();
+    assertThat(reset.exitCode()).as(reset.toString()).isZero();
 
-    JsonNode after = group.succeed("run", "wait", run);
+    JsonNode after = group.runChecked("run", "wait", run);
 
     assertThat(after.path("runId")).isNotEqualTo(before.path("runId"));
     assertThat(after.path("device")).isEqualTo(before.path("device"));
     assertThat(after.path("archives")).isEqualTo(before.path("archives"));
-    assertThat(group.succeed("point", "list", volume.name)).isEmpty();
+    assertThat(group.runChecked("point", "list", volume.name)).isEmpty();
   }
 
   /** Twenty seconds, or two minutes with {@code -Psoak}. */
@@ -184,7 +184,7 @@ class FailuresIT {
     try {
       Transfers.awaitBackedUp(group, volume.name, before + (long) outageSeconds / 2 * Volumes.MIB);
       Duration left = Duration.ofSeconds(outageSeconds).minusNanos(System.nanoTime() - stopped);
-      if (left.isPositive()) Time.system().sleep(left);
+      if (left.isPositive()) Env.system().sleep(left);
     } finally {
       LiveGroup.signal("CONT", temporal);
     }
@@ -200,14 +200,14 @@ class FailuresIT {
     LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", LASTING);
     long durable = Transfers.awaitBackedUp(group, volume.name, SOON);
 
-    JsonNode cancelled = group.succeed("run", "cancel", volume.backup());
+    JsonNode cancelled = group.runChecked("run", "cancel", volume.backup());
 
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
-    assertThat(command.await().exit()).isEqualTo(5);
+    assertThat(command.await().exitCode()).isEqualTo(5);
     assertThat(Transfers.states(group, volume.name))
         .as("invariant 6")
         .containsExactly("s0 READY", "a0 SYNC_READY, receiving");
-    JsonNode second = group.succeed("backup", "full", volume.name);
+    JsonNode second = group.runChecked("backup", "full", volume.name);
     assertThat(second.path("bytesSent").asLong())
         .as("what is durable is not sent again")
         .isLessThanOrEqualTo(Volumes.dataBytes(durable, SIZE));
@@ -218,8 +218,8 @@ class FailuresIT {
   @Test
   void aCancelledRestoreLeavesBothServersSteadyAndHoldsNothingRuleX10() throws Exception {
     Volume volume = add();
-    JsonNode first = group.succeed("backup", "full", volume.name);
-    group.succeed("backup", "full", volume.name);
+    JsonNode first = group.runChecked("backup", "full", volume.name);
+    group.runChecked("backup", "full", volume.name);
     String gid = first.path("gid").asText();
     Path target = directory.resolve(volume.name + ".cancelled");
     LiveGroup.Running command =
@@ -235,15 +235,15 @@ class FailuresIT {
     Transfers.awaitRestored(group, target, SOON);
 
     JsonNode cancelled =
-        group.succeed("run", "cancel", "restore/" + volume.name + target.toString());
+        group.runChecked("run", "cancel", "restore/" + volume.name + target.toString());
 
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
-    assertThat(command.await().exit()).isEqualTo(5);
+    assertThat(command.await().exitCode()).isEqualTo(5);
     assertThat(Transfers.states(group, volume.name))
         .as("invariant 6")
         .containsExactly("s0 READY", "a0 ARCHIVED");
     assertRestores(volume);
-    group.succeed("point", "delete", volume.name, "--gid", gid, "--yes");
+    group.runChecked("point", "delete", volume.name, "--gid", gid, "--yes");
   }
 
   @Test
@@ -257,10 +257,10 @@ class FailuresIT {
 
     LiveGroup.Ran answer = command.await();
 
-    assertThat(answer.exit()).as(() -> answer + group.logs()).isEqualTo(1);
+    assertThat(answer.exitCode()).as(() -> answer + group.logs()).isEqualTo(1);
     assertThat(answer.error().path("code").asText()).isEqualTo("source-changed");
-    assertThat(group.succeed("point", "list", volume.name)).isEmpty();
-    group.succeed("backup", "full", volume.name);
+    assertThat(group.runChecked("point", "list", volume.name)).isEmpty();
+    group.runChecked("backup", "full", volume.name);
     assertRestores(volume);
   }
 
@@ -271,7 +271,7 @@ class FailuresIT {
       channel.truncate(SIZE / 2);
     }
     LiveGroup.Ran answer = group.backstay("backup", "full", volume.name);
-    assertThat(answer.exit()).isEqualTo(1);
+    assertThat(answer.exitCode()).isEqualTo(1);
     assertThat(answer.error().path("code").asText()).isEqualTo("source-too-small");
     assertThat(answer.error().toString())
         .contains(Long.toString(SIZE))
@@ -291,7 +291,7 @@ class FailuresIT {
     LiveGroup.Ran answer =
         group.temporal(
             "workflow", "execute", "--type", type, "--task-queue", "backstay", "--input", input);
-    assertThat(answer.exit()).as(() -> answer + group.logs()).isNotZero();
+    assertThat(answer.exitCode()).as(() -> answer + group.logs()).isNotZero();
     assertThat(answer.out() + answer.err()).containsIgnoringCase(word);
   }
 
@@ -308,7 +308,7 @@ class FailuresIT {
             "backstay",
             "--input",
             "{\"volume\":\"%s\"}".formatted(volume.name));
-    assertThat(answer.exit()).as(() -> answer + group.logs()).isZero();
+    assertThat(answer.exitCode()).as(() -> answer + group.logs()).isZero();
     assertRestores(volume);
   }
 }

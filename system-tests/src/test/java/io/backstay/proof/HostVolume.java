@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.harness.VolumeWriter;
 import io.backstay.nbd.NbdClient;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -23,7 +23,7 @@ final class HostVolume implements AutoCloseable {
   private static final int MEBIBYTES = 16;
   private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
   private static final Duration BETWEEN_WRITES = Duration.ofMillis(40);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final Duration AWAIT_MAX = Duration.ofMinutes(4);
 
   private final RealHosts hosts;
@@ -50,9 +50,9 @@ final class HostVolume implements AutoCloseable {
     String uri = json(hosts, "h1", "volume show " + name).path("volume").path("nbdUri").asText();
     String socket = NbdClient.address(uri).getPath().toString();
     VolumeWriter writer =
-        new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Time.system());
-    writer.join(storage, () -> uri.replace(socket, hosts.at(host, socket).toString()));
-    writer.client().rest(BETWEEN_WRITES);
+        new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
+    writer.addStorage(storage, () -> uri.replace(socket, hosts.at(host, socket).toString()));
+    writer.client().writeInterval(BETWEEN_WRITES);
     writer.client().start();
     for (String archive : archives)
       hosts.succeed("h1", List.of("backstay backup full %s --archive %s".formatted(name, archive)));
@@ -61,20 +61,20 @@ final class HostVolume implements AutoCloseable {
 
   private static JsonNode json(RealHosts hosts, String host, String command)
       throws IOException, InterruptedException {
-    return Cbor.json().readTree(hosts.succeed(host, List.of("backstay -o json " + command)));
+    return Cbor.jsonMapper().readTree(hosts.succeed(host, List.of("backstay -o json " + command)));
   }
 
   /** Waits until each archive can restore everything written so far. */
   void awaitProtected() throws IOException, InterruptedException {
-    Instant now = Time.system().now();
-    writer.client().awaitMore(1);
-    long end = Time.system().nanos() + AWAIT_MAX.toNanos();
+    Instant now = Env.system().now();
+    writer.client().awaitMoreWrites(1);
+    long end = Env.system().nanoTime() + AWAIT_MAX.toNanos();
     for (String archive : archives) {
       while (points("h1", archive).getLast().time.isBefore(now)) {
-        assertThat(Time.system().nanos())
+        assertThat(Env.system().nanoTime())
             .as("%s lacks changes of %s", archive, name)
             .isLessThan(end);
-        Time.system().sleep(LOOK_EVERY);
+        Env.system().sleep(POLL_INTERVAL);
       }
     }
   }
@@ -107,7 +107,7 @@ final class HostVolume implements AutoCloseable {
       chosen.add(points.get(random.nextInt(points.size())));
     }
     for (Point point : chosen)
-      assertThat(writer.difference(point.time, restored("h1", point)))
+      assertThat(writer.findDifference(point.time, restored("h1", point)))
           .as("%s of %s", point, name)
           .isEmpty();
   }
@@ -121,10 +121,10 @@ final class HostVolume implements AutoCloseable {
   Duration assertCameBack(Instant lost, String on) throws IOException, InterruptedException {
     List<Point> points = points(on, archives.getFirst());
     Point last = points.stream().filter(one -> one.time.isBefore(lost)).toList().getLast();
-    assertThat(writer.difference(last.time, restored(on, points.getLast())))
+    assertThat(writer.findDifference(last.time, restored(on, points.getLast())))
         .as("%s after the loss, from %s", name, last)
         .isEmpty();
-    return Duration.between(last.time, writer.client().writes().getLast().answered());
+    return Duration.between(last.time, writer.client().writes().getLast().acknowledged());
   }
 
   @Override

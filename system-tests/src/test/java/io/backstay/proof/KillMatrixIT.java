@@ -53,8 +53,8 @@ class KillMatrixIT {
     directory = made;
     group = LiveGroup.launched(directory.resolve("group"));
     source = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 42);
-    group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
+    group.runChecked("backup", "full", "vol0");
   }
 
   @AfterAll
@@ -90,10 +90,10 @@ class KillMatrixIT {
     group.kill(party);
     LiveGroup.Ran answer = command.await();
 
-    assertThat(answer.exit()).as(answer.toString()).isZero();
+    assertThat(answer.exitCode()).as(answer.toString()).isZero();
     JsonNode result = answer.json();
     if (operation.equals("backup")) {
-      group.succeed(
+      group.runChecked(
           "restore", "vol0", "--gid", result.path("gid").asText(), "--to", target.toString());
     }
     Volumes.assertSameBytes(source, target);

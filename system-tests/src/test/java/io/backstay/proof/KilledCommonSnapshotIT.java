@@ -34,7 +34,7 @@ class KilledCommonSnapshotIT {
     group = LiveGroup.launched(directory.resolve("group"), "--storages", "2");
     records = new NumberedRecords(group);
     pipe = directory.resolve("pipe");
-    group.succeed(
+    group.runChecked(
         "volume", "set", "vol1", "--before-cut", "test ! -p %1$s || cat %1$s".formatted(pipe));
   }
 
@@ -56,7 +56,7 @@ class KilledCommonSnapshotIT {
     String label = "late-" + party;
     long acknowledged = records.awaitNext();
     ProcessHandle process = ProcessHandle.of(group.pid(party)).orElseThrow();
-    new CrashLog(group.layout()).forget(party);
+    new CrashLog(group.layout()).clear(party);
     LiveGroup.Running command = startUpToHook(label);
     try (FileChannel log = FileChannel.open(group.directory().resolve("logs/s0.log"))) {
       long before;
@@ -69,7 +69,7 @@ class KilledCommonSnapshotIT {
     assertCommon(command, acknowledged, label);
 
     for (String volume : NumberedRecords.VOLUMES)
-      for (JsonNode point : group.succeed("point", "list", volume, "--snapshots"))
+      for (JsonNode point : group.runChecked("point", "list", volume, "--snapshots"))
         if (point.path("label").asText().equals(label))
           records.assertOneInstant(acknowledged, "--at", point.path("time").asText());
   }
@@ -89,7 +89,7 @@ class KilledCommonSnapshotIT {
   private void assertCommon(LiveGroup.Running command, long acknowledged, String label)
       throws Exception {
     LiveGroup.Ran answer = command.await();
-    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     records.assertOneInstant(acknowledged, "--label", label);
     records.assertOneInstant(acknowledged, "--at", answer.json().path("time").asText());
   }

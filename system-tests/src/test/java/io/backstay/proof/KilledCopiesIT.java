@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.WrittenVolume;
-import io.backstay.model.RefusalCode;
-import io.backstay.seam.Time;
+import io.backstay.cli.harness.WorkloadVolume;
+import io.backstay.model.ErrorCode;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -42,13 +42,13 @@ class KilledCopiesIT {
   private static final int MEBIBYTES = 24;
   private static final int CHANGED_MEBIBYTES = 12;
   private static final String RATE = "6MiB/s";
-  private static final int LOOKS_MAX = 100;
+  private static final int POLLS_MAX = 100;
   private static final List<String> PARTIES = List.of("s0", "a0", "a1", "p0", "w0", "temporal");
 
   private final NavigableMap<Long, Instant> points = new TreeMap<>();
   private Path directory;
   @AutoClose private LiveGroup group;
-  @AutoClose private WrittenVolume volume;
+  @AutoClose private WorkloadVolume volume;
   private int restores;
 
   @BeforeAll
@@ -56,12 +56,12 @@ class KilledCopiesIT {
     directory = made;
     group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
     long size = (long) MEBIBYTES * Volumes.MIB;
-    volume = new WrittenVolume(group, "vol0", size, new SplittableRandom(5));
-    volume.add("--size", MEBIBYTES + "M", "--tail-size", "8M", "--archive", "a0");
+    volume = new WorkloadVolume(group, "vol0", size, new SplittableRandom(5));
+    volume.addToGroup("--size", MEBIBYTES + "M", "--tail-size", "8M", "--archive", "a0");
     write(MEBIBYTES);
-    group.succeed("backup", "full", "vol0");
-    group.succeed("replicate", "vol0", "--to", "a1");
-    group.succeed("retention", "set", "vol0", "--keep-last", "2");
+    group.runChecked("backup", "full", "vol0");
+    group.runChecked("replicate", "vol0", "--to", "a1");
+    group.runChecked("retention", "set", "vol0", "--keep-last", "2");
   }
 
   static Stream<Arguments> kills() {
@@ -81,11 +81,11 @@ class KilledCopiesIT {
   }
 
   private void snapshot() {
-    remember(group.succeed("snapshot", "take", "vol0").path("gid").asLong());
+    remember(group.runChecked("snapshot", "take", "vol0").path("gid").asLong());
   }
 
   private void remember(long gid) {
-    points.put(gid, Time.system().now());
+    points.put(gid, Env.system().now());
   }
 
   @Execution(ExecutionMode.SAME_THREAD)
@@ -100,7 +100,7 @@ class KilledCopiesIT {
     LiveGroup.Running command =
         switch (operation) {
           case "hash" -> {
-            group.succeed("volume", "reset", "vol0", "--yes");
+            group.runChecked("volume", "reset", "vol0", "--yes");
             write(CHANGED_MEBIBYTES);
             yield group.start("backup", "hash", "vol0", "--rate-limit", RATE);
           }
@@ -117,7 +117,7 @@ class KilledCopiesIT {
         group, operation.equals("hash") ? "s0/storage" : "a0/archive", "vol0", bytes, command);
     group.kill(party);
     LiveGroup.Ran answer = command.await();
-    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     if (operation.equals("hash")) remember(answer.json().path("gid").asLong());
     awaitQuiet();
     assertRight(operation.equals("replicate") ? "a1" : "a0");
@@ -128,13 +128,13 @@ class KilledCopiesIT {
    * finished.
    */
   private void awaitQuiet() throws InterruptedException {
-    for (int i = 0; i < LOOKS_MAX && !isQuiet(); i++) Time.system().sleep(LiveGroup.ASK_EVERY);
+    for (int i = 0; i < POLLS_MAX && !isQuiet(); i++) Env.system().sleep(LiveGroup.QUERY_INTERVAL);
   }
 
   private boolean isQuiet() throws InterruptedException {
-    if (group.backstay("status").exit() != 0) return false;
+    if (group.backstay("status").exitCode() != 0) return false;
     LiveGroup.Ran runs = group.backstay("run", "list", "--open");
-    if (runs.exit() != 0 || !runs.json().isEmpty()) return false;
+    if (runs.exitCode() != 0 || !runs.json().isEmpty()) return false;
     JsonNode shown = group.backstay("volume", "show", "vol0").json();
     return shown.at("/volume/nbdUri").asText().contains("?");
   }
@@ -143,11 +143,11 @@ class KilledCopiesIT {
   private JsonNode pointsOnceItServes(String archive) throws InterruptedException {
     String[] list = {"point", "list", "vol0", "--archive", archive};
     LiveGroup.Ran answer = group.backstay(list);
-    while (answer.exit() == RefusalCode.UNREACHABLE.exitCode()) {
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+    while (answer.exitCode() == ErrorCode.UNREACHABLE.exitCode()) {
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
       answer = group.backstay(list);
     }
-    assertThat(answer.exit()).as("%s", answer).isZero();
+    assertThat(answer.exitCode()).as("%s", answer).isZero();
     return answer.json();
   }
 
@@ -159,10 +159,10 @@ class KilledCopiesIT {
     assertThat(gids).contains(points.lastKey());
     for (long gid : gids.subList(Math.max(0, gids.size() - 2), gids.size())) {
       Path target = directory.resolve("restored-" + restores++);
-      group.succeed(
+      group.runChecked(
           "restore", "vol0", "--gid", "" + gid, "--archive", archive, "--to", target.toString());
       try (InputStream image = new BufferedInputStream(Files.newInputStream(target))) {
-        assertThat(volume.writer().difference(points.get(gid), image))
+        assertThat(volume.writer().findDifference(points.get(gid), image))
             .as("gid %d at %s", gid, archive)
             .isEmpty();
       }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Sample;
 import java.io.IOException;
@@ -43,7 +43,7 @@ class KilledStorageIT {
 
   /** Serves a new volume, and returns its address. */
   private String volume(String name, String size) throws IOException, InterruptedException {
-    group.succeed("volume", "add", name, "--kind", "logged", "--size", size);
+    group.runChecked("volume", "add", name, "--kind", "logged", "--size", size);
     return show(name).path("nbdUri").asText();
   }
 
@@ -51,7 +51,7 @@ class KilledStorageIT {
   private void killAgainAndAgain(String volume) throws IOException, InterruptedException {
     for (int i = 0; i < KILLS; i++) {
       group.killAndAwaitNext("s0");
-      while (!show(volume).hasNonNull("nbdUri")) Time.system().sleep(LiveGroup.ASK_EVERY);
+      while (!show(volume).hasNonNull("nbdUri")) Env.system().sleep(LiveGroup.QUERY_INTERVAL);
       // Let clients write for as long as a JVM needs to start, before the next kill.
       group.start("volume", "list").await();
     }
@@ -60,11 +60,11 @@ class KilledStorageIT {
   /** A client that connects while the volume is not served fails immediately. */
   private void awaitWrites(String volume) throws IOException, InterruptedException {
     while (show(volume).at("/log/usedBytes").asLong() == 0)
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
   }
 
   private JsonNode show(String volume) throws IOException, InterruptedException {
-    return group.succeed("volume", "show", volume).path("volume");
+    return group.runChecked("volume", "show", volume).path("volume");
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -29,8 +29,8 @@ class KilledTwinsIT {
   void start(@TempDir Path directory) throws Exception {
     group = LiveGroup.launched(directory.resolve("group"), "--storages", "2");
     volume = ContinuousVolume.add(group, "vol0", List.of("a0"), 3, "--server", "s0");
-    group.succeed("volume", "standby", "add", "vol0", "--server", "s1");
-    volume.join("s1");
+    group.runChecked("volume", "standby", "add", "vol0", "--server", "s1");
+    volume.addStorage("s1");
     volume.backUp();
   }
 
@@ -41,17 +41,17 @@ class KilledTwinsIT {
   @ParameterizedTest(name = "{0} is killed while the target changes")
   @MethodSource("parties")
   void everyByteIsCorrect(String party) throws Exception {
-    String next = volume.show().path("storage").asText().equals("s0") ? "s1" : "s0";
+    String next = volume.status().path("storage").asText().equals("s0") ? "s1" : "s0";
     LiveGroup.Running command = group.start("volume", "standby", "promote", "vol0", next);
     Transfers.awaitSent(group, next + "/storage", "vol0", 0, command);
     group.kill(party);
     LiveGroup.Ran answer = command.await();
-    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
-    assertThat(volume.show().path("storage").asText()).isEqualTo(next);
+    assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(volume.status().path("storage").asText()).isEqualTo(next);
     volume.assertStoragesAreEqual();
     volume.compareCopies(System.out::println);
     volume.writes().start();
-    while (!volume.show().at("/standbys/0/state").asText().equals("SYNC_READY"))
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+    while (!volume.status().at("/standbys/0/state").asText().equals("SYNC_READY"))
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
   }
 }

@@ -3,14 +3,14 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.ThreeHosts;
+import io.backstay.cli.harness.ThreeHostGroup;
 import io.backstay.host.LocalGroup;
 import io.backstay.model.OperationKind;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,31 +29,31 @@ import org.junit.jupiter.api.io.TempDir;
 class LeaderDeathIT {
   private static final int DEATHS = 50;
 
-  private final Time time = Time.system();
+  private final Env env = Env.system();
   private final List<Long> epochs = new ArrayList<>();
 
   @Test
   void oneCallOutlastsEachElectionAndNoEpochIsGivenTwice(@TempDir Path scratch) throws Exception {
     Prerequisites.requireTemporal();
     try (LiveGroup first = new LiveGroup(scratch.resolve("group"))) {
-      ThreeHosts hosts = ThreeHosts.start(first, System.out::println);
-      try (LocalGroup local = LocalGroup.at(first.directory())) {
-        Servers servers = local.connection().servers(local.running());
+      ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
+      try (LocalGroup local = LocalGroup.of(first.directory())) {
+        ServerRpc servers = local.connection().servers(local.requireRunning());
         List<Long> killed = new ArrayList<>();
         List<Long> frozen = new ArrayList<>();
         for (int death = 0; death < DEATHS / 2; death++) {
-          String leader = hosts.awaitSettled();
-          change(servers, time.nanos());
-          long begun = time.nanos();
+          String leader = hosts.awaitHealthyLeader();
+          change(servers, env.nanoTime());
+          long begun = env.nanoTime();
           hosts.kill(leader);
           killed.add(change(servers, begun));
-          hosts.revive();
+          hosts.restartKilled();
 
-          long pid = hosts.process(hosts.awaitSettled()).pid();
-          change(servers, time.nanos());
+          long pid = hosts.process(hosts.awaitHealthyLeader()).pid();
+          change(servers, env.nanoTime());
           LiveGroup.signal("STOP", pid);
           try {
-            frozen.add(change(servers, time.nanos()));
+            frozen.add(change(servers, env.nanoTime()));
           } finally {
             LiveGroup.signal("CONT", pid);
           }
@@ -68,17 +68,17 @@ class LeaderDeathIT {
   }
 
   /** Takes and releases a reservation. Returns the milliseconds until it was granted. */
-  private long change(Servers servers, long begunNanos) throws Exception {
+  private long change(ServerRpc servers, long begunNanos) throws Exception {
     String run = "run-" + epochs.size();
     Reply reply =
         servers.call(
-            Servers.CATALOG,
-            new Command.Reserve(
+            ServerRpc.CATALOG,
+            new Command.ReserveVolume(
                 "vol0", OperationKind.ADD_VOLUME, run, run, "hash", Optional.empty()));
-    long millis = Duration.ofNanos(time.nanos() - begunNanos).toMillis();
+    long millis = Duration.ofNanos(env.nanoTime() - begunNanos).toMillis();
     assertThat(reply).isInstanceOf(Reply.Reserved.class);
     epochs.add(((Reply.Reserved) reply).reservation().epoch());
-    servers.tell(Servers.CATALOG, new Command.Release("vol0", epochs.getLast()));
+    servers.send(ServerRpc.CATALOG, new Command.ReleaseReservation("vol0", epochs.getLast()));
     return millis;
   }
 

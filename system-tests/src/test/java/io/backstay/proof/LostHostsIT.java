@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,7 +27,7 @@ class LostHostsIT {
   private static final List<String> HOSTS = List.of("h1", "h2", "h3", "h4");
   private static final String OPERATORS = "h5";
   private static final Duration CUT = Duration.ofSeconds(15);
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Duration REPAIRED_MAX = Duration.ofMinutes(8);
   private static final String PASS = "echo 'a long passphrase' >pass";
 
@@ -41,9 +41,9 @@ class LostHostsIT {
   }
 
   private static void timed(String what, Part part) throws IOException, InterruptedException {
-    long begun = Time.system().nanos();
+    long begun = Env.system().nanoTime();
     part.run();
-    System.out.printf("| %s | %d s |%n", what, (Time.system().nanos() - begun) / 1_000_000_000);
+    System.out.printf("| %s | %d s |%n", what, (Env.system().nanoTime() - begun) / 1_000_000_000);
   }
 
   /** Rules N3, N8 and N11. */
@@ -123,12 +123,12 @@ class LostHostsIT {
   }
 
   private void awaitHealthy(String host) throws IOException, InterruptedException {
-    long end = Time.system().nanos() + REPAIRED_MAX.toNanos();
+    long end = Env.system().nanoTime() + REPAIRED_MAX.toNanos();
     while (true) {
       RealHosts.Answer answer = hosts.run(host, "backstay doctor");
       if (answer.exit() == 0) break;
-      assertThat(Time.system().nanos()).as("%s", answer).isLessThan(end);
-      Time.system().sleep(LOOK_EVERY);
+      assertThat(Env.system().nanoTime()).as("%s", answer).isLessThan(end);
+      Env.system().sleep(POLL_INTERVAL);
     }
     for (HostVolume volume : volumes) volume.awaitProtected();
   }
@@ -137,7 +137,7 @@ class LostHostsIT {
     for (int i = 0; i < HOSTS.size(); i++)
       for (int k = i + 1; k < HOSTS.size(); k++) {
         hosts.succeed("cut", HOSTS.get(i), HOSTS.get(k));
-        Time.system().sleep(CUT);
+        Env.system().sleep(CUT);
         hosts.succeed("join", HOSTS.get(i), HOSTS.get(k));
       }
     awaitHealthy("h1");
@@ -189,7 +189,7 @@ class LostHostsIT {
   private Instant lose(String host, HostVolume itsVolume) throws IOException, InterruptedException {
     hosts.succeed("wipe", host);
     itsVolume.close();
-    return Time.system().now();
+    return Env.system().now();
   }
 
   private static void missing(Duration newest) {

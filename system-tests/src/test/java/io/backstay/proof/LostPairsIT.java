@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
 import java.io.IOException;
@@ -37,7 +37,7 @@ class LostPairsIT {
   /** This volume loses the storage's files and, at the primary archive, only the diffs. */
   private static final String DIFFS = "s0-s1-diffs";
 
-  private final Tools tools = new Tools(System.getenv("PATH"));
+  private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
   @AutoClose private LiveGroup group;
   private Path directory;
 
@@ -58,7 +58,7 @@ class LostPairsIT {
         LiveGroup.launched(
             directory.resolve("g"), "--storages", "2", "--proxies", "2", "--archives", "2");
     for (String volume : volumes()) {
-      group.succeed(
+      group.runChecked(
           "volume",
           "add",
           volume,
@@ -72,21 +72,21 @@ class LostPairsIT {
           "a0,a1",
           "--proxy",
           "p0,p1");
-      group.succeed("backup", "full", volume);
-      group.succeed("volume", "standby", "add", volume, "--server", "s1");
+      group.runChecked("backup", "full", volume);
+      group.runChecked("volume", "standby", "add", volume, "--server", "s1");
       write(volume, 1);
-      group.succeed("snapshot", "take", volume, "--label", "first");
+      group.runChecked("snapshot", "take", volume, "--label", "first");
     }
     write(DIFFS, 2);
     for (String volume : volumes())
       Await.until(
           "the snapshot at a1",
           () -> group.backstay("point", "list", volume, "--archive", "a1").out().contains("first"));
-    group.succeed("snapshot", "take", DIFFS);
+    group.runChecked("snapshot", "take", DIFFS);
     Await.until(
         "both archives have all diffs",
         () ->
-            group.succeed("volume", "show", DIFFS).findValuesAsText("behindDiffs").stream()
+            group.runChecked("volume", "show", DIFFS).findValuesAsText("behindDiffs").stream()
                 .allMatch("0"::equals));
     for (String archive : ARCHIVES) LiveGroup.signal("STOP", group.pid(archive));
     for (String volume : volumes()) if (!volume.equals(DIFFS)) write(volume, 2);
@@ -101,12 +101,12 @@ class LostPairsIT {
     for (long process : processes) LiveGroup.signal("STOP", process);
     for (String volume : volumes()) for (String part : volume.split("-")) removeFiles(volume, part);
     for (long process : processes) LiveGroup.signal("KILL", process);
-    group.succeed("up");
+    group.runChecked("up");
   }
 
   private void write(String volume, int number) throws Exception {
     for (String storage : List.of("s0", "s1"))
-      tools.run(
+      programRunner.run(
           "qemu-io",
           "-f",
           "raw",
@@ -152,15 +152,15 @@ class LostPairsIT {
     // Findings about this host, such as a disk that other programs fill, do not count.
     LiveGroup.Ran doctor = group.backstay("doctor", volume);
     assertThat(recovery.json().path("proven").asBoolean(true)).as("%s", recovery).isTrue();
-    assertThat(recovery.exit()).as("%s%n%s", recovery, doctor).isIn(0, 10);
+    assertThat(recovery.exitCode()).as("%s%n%s", recovery, doctor).isIn(0, 10);
     assertThat(doctor.json().findValuesAsText("volume"))
         .as("%s%n%s", recovery, doctor)
         .doesNotContain(volume);
-    String current = group.succeed("volume", "show", volume).at("/volume/nbdUri").asText();
+    String current = group.runChecked("volume", "show", volume).at("/volume/nbdUri").asText();
     Path served = directory.resolve(volume + ".served");
-    tools.run("qemu-img", "convert", "-f", "raw", current, served.toString());
+    programRunner.run("qemu-img", "convert", "-f", "raw", current, served.toString());
     assertThat(served).hasBinaryContent(after(2));
-    group.succeed("snapshot", "take", volume, "--label", "last");
+    group.runChecked("snapshot", "take", volume, "--label", "last");
     for (String archive : ARCHIVES) {
       Await.until(
           "the snapshot at " + archive,
@@ -178,7 +178,7 @@ class LostPairsIT {
 
   private Path restored(String volume, String archive, String label) {
     Path file = directory.resolve("%s.%s.%s".formatted(volume, archive, label));
-    group.succeed(
+    group.runChecked(
         "restore", volume, "--archive", archive, "--label", label, "--to", file.toString());
     return file;
   }

@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
  * file, and a loop device makes a disk from the file.
  */
 final class NbdDisk implements AutoCloseable {
-  private static final Duration LOOK_EVERY = Duration.ofMillis(20);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
   private final Path directory;
   private final List<Process> processes = new ArrayList<>();
@@ -81,7 +81,7 @@ final class NbdDisk implements AutoCloseable {
   static void awaitServed(Path file, Process by) throws InterruptedException {
     while (!Files.exists(file)) {
       assertThat(by.isAlive()).as("%s waits for who serves it", file).isTrue();
-      Time.system().sleep(LOOK_EVERY);
+      Env.system().sleep(POLL_INTERVAL);
     }
   }
 

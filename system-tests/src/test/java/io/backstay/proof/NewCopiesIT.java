@@ -29,7 +29,7 @@ class NewCopiesIT {
             LiveGroup.launched(directory.resolve("group"), "--archives", "3", "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3)) {
       volume.backUp();
-      group.succeed(
+      group.runChecked(
           "volume",
           "add",
           "plain",
@@ -39,17 +39,17 @@ class NewCopiesIT {
           source.toString(),
           "--archive",
           "a0,a1");
-      group.succeed("backup", "full", "plain");
-      group.succeed("run", "wait", "replicate/plain/a1");
-      group.succeed(
+      group.runChecked("backup", "full", "plain");
+      group.runChecked("run", "wait", "replicate/plain/a1");
+      group.runChecked(
           "policy", "add", "all", "--volumes", "*", "--every", "1d", "--repair-after", "30s");
 
       long hanging = group.pid("a1");
       LiveGroup.signal("STOP", hanging);
-      group.succeed("drill", "fail-server", "a0", "--duration", "1h");
+      group.runChecked("drill", "fail-server", "a0", "--duration", "1h");
       // These backups hold their volumes while they wait for a0.
-      group.succeed("backup", "hash", "vol0", "--detach");
-      group.succeed("backup", "hash", "plain", "--detach");
+      group.runChecked("backup", "hash", "vol0", "--detach");
+      group.runChecked("backup", "hash", "plain", "--detach");
       Await.slowlyUntil(
           "the repair waits for a person",
           () ->
@@ -69,22 +69,22 @@ class NewCopiesIT {
       Await.slowlyUntil(
           "both volumes have a new copy", () -> repairs(group).path("completed").asInt() == 2);
 
-      assertThat(volume.show().path("primary").asText()).isEqualTo("a0");
+      assertThat(volume.status().path("primary").asText()).isEqualTo("a0");
       Path restored = directory.resolve("restored.img");
-      group.succeed("restore", "plain", "--archive", "a2", "--to", restored.toString());
+      group.runChecked("restore", "plain", "--archive", "a2", "--to", restored.toString());
       Volumes.assertSameBytes(source, restored);
       volume.writes().pause();
       long end = volume.snapshot("after-the-repair");
       volume.await("a2 follows the log", () -> volume.newest("a2") >= end);
       volume.assertWritten(
           Instant.MAX, volume.restore("--gid", "" + end, "--archive", "a2").image());
-      assertThat(group.succeed("repair", "start").path("copied")).isEmpty();
+      assertThat(group.runChecked("repair", "start").path("copied")).isEmpty();
 
       // The archive returns after all, and catches up. The new copy stays.
       volume.writes().start();
-      group.succeed("drill", "end");
+      group.runChecked("drill", "end");
       volume.compareCopies(System.out::println);
-      assertThat(volume.show().path("archives")).hasSize(3);
+      assertThat(volume.status().path("archives")).hasSize(3);
     }
   }
 

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.nbd.NbdSource;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -23,7 +23,7 @@ final class NumberedRecords implements AutoCloseable {
   static final List<String> VOLUMES = List.of("vol0", "vol1");
 
   /** Much shorter than a step of the snapshot, but leaves processor time for the servers. */
-  private static final Duration PACE = Duration.ofNanos(200_000);
+  private static final Duration RATE_LIMITER = Duration.ofNanos(200_000);
 
   private static final Duration RECONNECT_EVERY = Duration.ofMillis(50);
 
@@ -38,7 +38,7 @@ final class NumberedRecords implements AutoCloseable {
     this.group = group;
     for (String volume : VOLUMES) {
       String storage = "s" + addresses.size();
-      group.succeed(
+      group.runChecked(
           "volume",
           "add",
           volume,
@@ -50,8 +50,8 @@ final class NumberedRecords implements AutoCloseable {
           "256M",
           "--server",
           storage);
-      group.succeed("backup", "full", volume);
-      addresses.add(group.succeed("volume", "show", volume).at("/volume/nbdUri").asText());
+      group.runChecked("backup", "full", volume);
+      addresses.add(group.runChecked("volume", "show", volume).at("/volume/nbdUri").asText());
     }
     writer = Thread.ofPlatform().start(this::keepWriting);
   }
@@ -72,7 +72,7 @@ final class NumberedRecords implements AutoCloseable {
 
     client.write(ByteBuffer.allocate(512).putLong(next).array(), 0);
     acknowledged = next;
-    LockSupport.parkNanos(PACE.toNanos());
+    LockSupport.parkNanos(RATE_LIMITER.toNanos());
   }
 
   /** Waits for a new record, and returns its number. */
@@ -96,15 +96,15 @@ final class NumberedRecords implements AutoCloseable {
   }
 
   private long recordIn(String volume, String option, String value) throws IOException {
-    JsonNode export = group.succeed("export", "open", volume, option, value);
+    JsonNode export = group.runChecked("export", "open", volume, option, value);
     String name = export.path("name").asText();
     ByteBuffer sector = ByteBuffer.allocate(512);
-    try (NbdSource disk =
-        NbdSource.connect(
-            NbdEndpoint.at(NbdClient.address(export.path("nbdUri").asText())), name)) {
+    try (NbdBlockDevice disk =
+        NbdBlockDevice.connect(
+            NbdEndpoint.of(NbdClient.address(export.path("nbdUri").asText())), name)) {
       disk.read(0, sector);
     }
-    group.succeed("export", "close", volume, name);
+    group.runChecked("export", "close", volume, name);
     return sector.getLong(0);
   }
 

@@ -8,7 +8,7 @@ import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
 import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.proof.ContinuousVolume.Restored;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Sample;
 import java.io.IOException;
@@ -78,11 +78,11 @@ class PointsProofIT {
     try (ContinuousVolume volume = add("moments", "a0")) {
       List<Instant> moments = new ArrayList<>();
       for (int i = 0; i < MOMENTS; i++) {
-        moments.add(Time.system().now());
-        volume.writes().awaitMore(SOME_WRITES);
+        moments.add(Env.system().now());
+        volume.writes().awaitMoreWrites(SOME_WRITES);
       }
       long labelled = volume.snapshot("before-upgrade");
-      volume.writes().awaitMore(SOME_WRITES);
+      volume.writes().awaitMoreWrites(SOME_WRITES);
       volume.end();
 
       for (Instant moment : moments) {
@@ -98,7 +98,7 @@ class PointsProofIT {
       Restored now = volume.restore("--at", end.plusMillis(1).toString());
       volume.assertWritten(end, now.image());
       LiveGroup.Ran early = volume.tryRestore("--at", "2026-01-01T00:00:00Z");
-      assertThat(early.exit()).as("%s", early).isEqualTo(13);
+      assertThat(early.exitCode()).as("%s", early).isEqualTo(13);
       assertNobodyWritesTo("servers/s0/storage/volumes/moments/data");
       assertNobodyWritesTo("servers/a0/archive/volumes/moments/image-000000.raw");
     }
@@ -109,9 +109,9 @@ class PointsProofIT {
     String path = group.directory().resolve(used).toString();
     LiveGroup.Ran restored =
         group.backstay("restore", "moments", "--to", path, "--overwrite", "--yes");
-    assertThat(restored.exit()).as("%s", restored).isEqualTo(7);
+    assertThat(restored.exitCode()).as("%s", restored).isEqualTo(7);
     LiveGroup.Ran applied = group.backstay("tool", "apply-wdiff", path, path);
-    assertThat(applied.exit()).as("%s", applied).isEqualTo(7);
+    assertThat(applied.exitCode()).as("%s", applied).isEqualTo(7);
   }
 
   /** Rule P13. */
@@ -119,10 +119,10 @@ class PointsProofIT {
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveIsComparedWithTheSourceWhileAClientWrites() throws Exception {
     try (ContinuousVolume volume = add("proven", "a0")) {
-      JsonNode proof = group.succeed("verify", "proven", "--source");
+      JsonNode proof = group.runChecked("verify", "proven", "--source");
       assertThat(proof.path("proven").asBoolean()).isTrue();
       assertThat(proof.path("bytesCompared").asLong()).isEqualTo(ContinuousVolume.SIZE);
-      JsonNode shown = group.succeed("volume", "show", "proven").path("volume");
+      JsonNode shown = group.runChecked("volume", "show", "proven").path("volume");
       assertThat(shown.path("proven")).isEqualTo(proof.path("time"));
       volume.end();
     }
@@ -139,7 +139,7 @@ class PointsProofIT {
       List<Point> points = volume.points("a0");
       Point base = points.get(1);
       Point served = points.get(SOME_POINTS / 2);
-      JsonNode export = group.succeed("export", "open", "folded", "--gid", "" + served.gid());
+      JsonNode export = group.runChecked("export", "open", "folded", "--gid", "" + served.gid());
       byte[] first = ContinuousVolume.read(export);
 
       readWhile(export, first, "apply", "folded", "--gid", "" + base.gid(), "--yes");
@@ -148,7 +148,7 @@ class PointsProofIT {
       String to = Long.toString(newest.gid());
       readWhile(export, first, "merge", "folded", "--between", from, to, "--yes");
       LiveGroup.Ran over = group.backstay("apply", "folded", "--gid", to, "--yes");
-      assertThat(over.exit()).as("what is served is held: %s", over).isEqualTo(7);
+      assertThat(over.exitCode()).as("what is served is held: %s", over).isEqualTo(7);
 
       volume.close(export);
       volume.end();
@@ -163,7 +163,7 @@ class PointsProofIT {
     do assertThat(Arrays.equals(ContinuousVolume.read(export), expected)).isTrue();
     while (folding.process().isAlive());
     LiveGroup.Ran answer = folding.await();
-    assertThat(answer.exit()).as("%s", answer).isZero();
+    assertThat(answer.exitCode()).as("%s", answer).isZero();
   }
 
   @Test
@@ -173,7 +173,7 @@ class PointsProofIT {
     try (ContinuousVolume volume = add("lab", "a0")) {
       Point point = volume.points("a0").get(2);
       String gid = Long.toString(point.gid());
-      JsonNode export = group.succeed("export", "open", "lab", "--gid", gid, "--writable");
+      JsonNode export = group.runChecked("export", "open", "lab", "--gid", gid, "--writable");
       byte[] expected = ContinuousVolume.read(export);
       byte[] own = new byte[70_000 / 512 * 512];
       new Random(seed).nextBytes(own);
@@ -218,16 +218,16 @@ class PointsProofIT {
       flip(rotten);
 
       LiveGroup.Ran refused = volume.tryRestore("--gid", "" + last.gid());
-      assertThat(refused.exit()).as("%s", refused).isEqualTo(9);
+      assertThat(refused.exitCode()).as("%s", refused).isEqualTo(9);
       assertThat(refused.err()).contains(rotten.getFileName().toString());
       LiveGroup.Ran verified = group.backstay("verify", "rotten", "--gid", "" + last.gid());
-      assertThat(verified.exit()).as("%s", verified).isEqualTo(9);
+      assertThat(verified.exitCode()).as("%s", verified).isEqualTo(9);
       Point before = points.get(points.size() - 2);
       volume.assertWritten(before.time(), volume.restored(before));
-      group.succeed("verify", "rotten", "--gid", "" + last.gid(), "--archive", "a1");
+      group.runChecked("verify", "rotten", "--gid", "" + last.gid(), "--archive", "a1");
       Restored other = volume.restore("--gid", "" + last.gid(), "--archive", "a1");
       volume.assertWritten(last.time(), other.image());
-      assertThat(group.succeed("repair", "start", "rotten").at("/heals/0/healed").asLong())
+      assertThat(group.runChecked("repair", "start", "rotten").at("/heals/0/healed").asLong())
           .isEqualTo(1);
       volume.assertWritten(last.time(), volume.restored(last));
     }
@@ -271,7 +271,7 @@ class PointsProofIT {
       volume.await("it is back", () -> volume.newest("a0") == gid);
 
       assertThat(strange).allSatisfy(file -> assertThat(file).exists());
-      assertThat(volume.show().path("trouble").toString())
+      assertThat(volume.status().path("errors").toString())
           .contains(strange.get(2).getFileName() + "");
       volume.assertImagesAreWhatWasWritten(4, new Random(seed));
     }
@@ -282,7 +282,7 @@ class PointsProofIT {
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeIsBackedUpWhileFioWritesToIt() throws Exception {
     Prerequisites.requirePrograms("fio");
-    group.succeed(
+    group.runChecked(
         "volume",
         "add",
         "busy",
@@ -294,7 +294,7 @@ class PointsProofIT {
         "a0",
         "--cut-interval",
         "1s");
-    String uri = group.succeed("volume", "show", "busy").path("volume").path("nbdUri").asText();
+    String uri = group.runChecked("volume", "show", "busy").path("volume").path("nbdUri").asText();
     Process fio =
         new ProcessBuilder(
                 "fio",
@@ -314,16 +314,16 @@ class PointsProofIT {
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .start();
     try {
-      JsonNode backup = group.succeed("backup", "full", "busy", "--rate-limit", "16MiB/s");
+      JsonNode backup = group.runChecked("backup", "full", "busy", "--rate-limit", "16MiB/s");
       assertThat(fio.isAlive()).as("it wrote all the time").isTrue();
-      group.succeed("verify", "busy", "--gid", backup.path("gid").asText());
+      group.runChecked("verify", "busy", "--gid", backup.path("gid").asText());
     } finally {
       fio.destroy();
       fio.waitFor();
     }
-    group.succeed("snapshot", "take", "busy", "--label", "end");
+    group.runChecked("snapshot", "take", "busy", "--label", "end");
     Path target = group.directory().resolveSibling("busy.img");
-    group.succeed("restore", "busy", "--label", "end", "--to", target.toString());
+    group.runChecked("restore", "busy", "--label", "end", "--to", target.toString());
     byte[] live = new byte[64 * Volumes.MIB];
     try (RawClient client = RawClient.using("busy", NbdClient.address(uri))) {
       for (int at = 0; at < live.length; at += Volumes.MIB)

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.device.LinuxMounts;
+import io.backstay.device.LinuxPoolMounts;
 import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.twin.Sample;
 import io.backstay.twin.TmpfsDisks;
@@ -59,7 +59,7 @@ class PoolProofIT {
       group = launched;
       volume = written;
       source = Volumes.make(directory.resolve("source"), ContinuousVolume.MEBIBYTES, seed);
-      group.succeed("volume", "add", "plain", "--kind", "plain", "--device", source.toString());
+      group.runChecked("volume", "add", "plain", "--kind", "plain", "--device", source.toString());
       volume.backUp();
 
       aFullBackupSurvivesTheLossOfADiskAndCorruption();
@@ -84,13 +84,13 @@ class PoolProofIT {
     awaitProgress(backup);
     mounts.remove(disks.get(0));
     corrupt(1);
-    group.succeed("run", "wait", backup);
+    group.runChecked("run", "wait", backup);
     volume.snapshot("degraded");
     assertNewestPointIsRight();
     mounts.putBack(disks.get(0));
     awaitPool("HEALTHY");
-    group.succeed("object", "repair", "vol0");
-    group.succeed("object", "repair", "plain");
+    group.runChecked("object", "repair", "vol0");
+    group.runChecked("object", "repair", "plain");
   }
 
   private void withTwoDisksAwayRestoresWorkAndBackupsWait() throws Exception {
@@ -100,14 +100,14 @@ class PoolProofIT {
     mounts.remove(disks.get(2));
     mounts.remove(disks.get(3));
     awaitPool("RESTORE_ONLY");
-    group.succeed("run", "wait", restore);
+    group.runChecked("run", "wait", restore);
     Volumes.assertSameBytes(source, target);
     assertNewestPointIsRight();
 
     String backup = detach("backup", "hash", "plain");
     group.awaitWaiting(backup, "no redundancy");
     mounts.putBack(disks.get(2));
-    group.succeed("run", "wait", backup);
+    group.runChecked("run", "wait", backup);
     volume.snapshot("resumed");
     mounts.putBack(disks.get(3));
     awaitPool("HEALTHY");
@@ -117,25 +117,25 @@ class PoolProofIT {
     corrupt(5);
     String apply = applyUpTo(volume.snapshot("first"));
     mounts.remove(disks.get(4));
-    group.succeed("run", "wait", apply);
+    group.runChecked("run", "wait", apply);
 
     apply = applyUpTo(volume.snapshot("second"));
     mounts.putBack(disks.get(4));
     corrupt(5);
     group.killAndAwaitNext("a0");
-    group.succeed("run", "wait", apply);
+    group.runChecked("run", "wait", apply);
     awaitPool("HEALTHY");
     assertNewestPointIsRight();
   }
 
   private void backupsWaitForAFullDiskAndRestoresWork() throws Exception {
     Path filler = Path.of(disks.get(3), "filler");
-    DiskTroubleIT.sh("cat /dev/zero > " + filler);
+    DiskErrorIT.sh("cat /dev/zero > " + filler);
     String backup = detach("backup", "hash", "plain");
     group.awaitWaiting(backup, "space");
     assertNewestPointIsRight();
     Files.delete(filler);
-    group.succeed("run", "wait", backup);
+    group.runChecked("run", "wait", backup);
     volume.snapshot("room");
     awaitPool("HEALTHY");
   }
@@ -143,25 +143,26 @@ class PoolProofIT {
   private void aRebuildSurvivesTheLossOfAnotherDisk() throws Exception {
     String replacement = mounts.mount(1, DISK_MEBIBYTES).getFirst();
     mounts.remove(disks.get(3));
-    group.succeed("disk", "fail", "a0", disks.get(3), "--yes");
-    group.succeed("disk", "init", "a0", replacement);
+    group.runChecked("disk", "fail", "a0", disks.get(3), "--yes");
+    group.runChecked("disk", "init", "a0", replacement);
     String add = detach("disk", "add", "a0", replacement);
     volume.await(
         "the new disk is a member",
-        () -> !group.succeed("disk", "status").findValuesAsText("state").contains("INITIALIZED"));
+        () ->
+            !group.runChecked("disk", "status").findValuesAsText("state").contains("INITIALIZED"));
     mounts.remove(disks.get(1));
     assertNewestPointIsRight();
     mounts.putBack(disks.get(1));
-    group.succeed("run", "wait", add);
+    group.runChecked("run", "wait", add);
     awaitPool("HEALTHY");
   }
 
   private void aFullVerificationRepairsTheShards() throws Exception {
     corrupt(2);
-    assertThat(group.ask("object", "verify", "plain").exit()).isEqualTo(9);
-    group.succeed("verify", "--full");
-    group.succeed("object", "verify", "plain");
-    group.succeed("object", "verify", "vol0");
+    assertThat(group.runJson("object", "verify", "plain").exitCode()).isEqualTo(9);
+    group.runChecked("verify", "--full");
+    group.runChecked("object", "verify", "plain");
+    group.runChecked("object", "verify", "vol0");
   }
 
   private String applyUpTo(long gid) {
@@ -170,7 +171,7 @@ class PoolProofIT {
 
   private String detach(String... line) {
     return group
-        .succeed(Stream.concat(Stream.of(line), Stream.of("--detach")).toArray(String[]::new))
+        .runChecked(Stream.concat(Stream.of(line), Stream.of("--detach")).toArray(String[]::new))
         .path("workflowId")
         .asText();
   }
@@ -179,7 +180,7 @@ class PoolProofIT {
     volume.await(
         run + " has begun to copy",
         () -> {
-          JsonNode shown = group.succeed("run", "show", run);
+          JsonNode shown = group.runChecked("run", "show", run);
           assertThat(shown.hasNonNull("ended")).as("%s", shown).isFalse();
           return shown.at("/progress/bytesDone").asLong() > 0;
         });
@@ -188,7 +189,7 @@ class PoolProofIT {
   private void awaitPool(String state) throws Exception {
     volume.await(
         "the pool is " + state,
-        () -> group.ask("disk", "status").json().at("/0/pool/state").asText().equals(state));
+        () -> group.runJson("disk", "status").json().at("/0/pool/state").asText().equals(state));
   }
 
   private void assertNewestPointIsRight() throws Exception {
@@ -198,7 +199,7 @@ class PoolProofIT {
 
   /** Inverts a byte in the middle of every shard of a disk. */
   private void corrupt(int disk) throws IOException {
-    Path shards = Path.of(disks.get(disk), LinuxMounts.DIRECTORY, "shards");
+    Path shards = Path.of(disks.get(disk), LinuxPoolMounts.DIRECTORY, "shards");
     for (File bucket : shards.toFile().listFiles())
       for (File shard : bucket.listFiles())
         try (FileChannel file =

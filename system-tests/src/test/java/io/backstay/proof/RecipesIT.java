@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.host.group.Launch;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.twin.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,7 +95,7 @@ class RecipesIT {
         backstay,
         "#!/bin/sh\nexec %s \"$@\"\n"
             .formatted(
-                Launch.asThisProcess().backstay().stream()
+                ProcessLauncher.fromCurrentProcess().backstay().stream()
                     .map(word -> "'" + word + "'")
                     .collect(Collectors.joining(" "))));
     Files.setPosixFilePermissions(backstay, PosixFilePermissions.fromString("rwxr-xr-x"));

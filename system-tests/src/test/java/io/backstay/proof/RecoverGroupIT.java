@@ -23,7 +23,7 @@ class RecoverGroupIT {
     LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
     for (String volume : volumes) {
       Path disk = Volumes.make(directory.resolve(volume), 4, volume.hashCode());
-      group.succeed(
+      group.runChecked(
           "volume",
           "add",
           volume,
@@ -34,19 +34,19 @@ class RecoverGroupIT {
           "--archive",
           "a0");
     }
-    group.succeed("backup", "full", "vol*");
-    for (String volume : volumes) group.succeed("replicate", volume, "--to", "a1");
+    group.runChecked("backup", "full", "vol*");
+    for (String volume : volumes) group.runChecked("replicate", volume, "--to", "a1");
     return group;
   }
 
   private void assertRestorable(LiveGroup group, String volume) {
     Path restored = directory.resolve(volume + ".restored");
-    group.succeed("restore", volume, "--archive", "a0", "--to", restored.toString());
+    group.runChecked("restore", volume, "--archive", "a0", "--to", restored.toString());
     assertThat(restored).hasSameBinaryContentAs(directory.resolve(volume));
   }
 
   private static String state(LiveGroup group, String workflowId) {
-    return group.ask("run", "show", workflowId).json().path("state").asText();
+    return group.runJson("run", "show", workflowId).json().path("state").asText();
   }
 
   @Test
@@ -56,7 +56,7 @@ class RecoverGroupIT {
       LiveGroup.Running command = group.start("recover", "run", "--yes");
       Await.until(
           "the volumes are being recovered",
-          () -> group.ask("run", "show", "recover/vol0").exit() == 0);
+          () -> group.runJson("run", "show", "recover/vol0").exitCode() == 0);
       // The recovery cannot finish without the source of its copies.
       long source = group.pid("a1");
       LiveGroup.signal("STOP", source);
@@ -64,7 +64,8 @@ class RecoverGroupIT {
       command.process().destroyForcibly().waitFor();
       group.killAndAwaitNext("w0");
       group.killAndAwaitNext("temporal");
-      Await.until("Temporal is back", () -> group.ask("run", "show", "recover-group").exit() == 0);
+      Await.until(
+          "Temporal is back", () -> group.runJson("run", "show", "recover-group").exitCode() == 0);
       assertThat(state(group, "recover-group")).isEqualTo("RUNNING");
       LiveGroup.signal("CONT", source);
 
@@ -92,14 +93,14 @@ class RecoverGroupIT {
                       "recover-group",
                       "--input",
                       "{}")
-                  .exit())
+                  .exitCode())
           .isZero();
       Await.until(
           "the run names the server",
-          () -> group.ask("run", "show", "recover-group").out().contains("waiting for a0"));
-      group.succeed("up", "--replace", "a0");
+          () -> group.runJson("run", "show", "recover-group").out().contains("waiting for a0"));
+      group.runChecked("up", "--replace", "a0");
 
-      assertThat(group.succeed("run", "wait", "recover-group").path("recovered")).hasSize(1);
+      assertThat(group.runChecked("run", "wait", "recover-group").path("recovered")).hasSize(1);
       assertRestorable(group, "vol0");
     }
   }

@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.client.console.PassText;
-import io.backstay.device.Tools;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Signed;
+import io.backstay.client.console.TokenCodec;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.BackstayException;
+import io.backstay.model.SignedContent;
 import io.backstay.net.NettyNetwork;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.ServerConfig;
@@ -50,7 +50,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("kill")
 class RemoteFilesIT {
-  private final Tools tools = new Tools(System.getenv("PATH"));
+  private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
   private final HttpClient http = HttpClient.newHttpClient();
   private Path directory;
   private Path disk;
@@ -70,7 +70,7 @@ class RemoteFilesIT {
     byte[] large = new byte[48 << 20];
     new Random(1).nextBytes(large);
     Files.write(tree.resolve("large"), large);
-    tools.run("mkfs.ext4", "-q", "-d", tree.toString(), disk.toString(), "80M");
+    programRunner.run("mkfs.ext4", "-q", "-d", tree.toString(), disk.toString(), "80M");
     String phrase =
         Files.writeString(directory.resolve("phrase"), "seven purple kettles drift north")
             .toString();
@@ -84,7 +84,8 @@ class RemoteFilesIT {
             "127.0.79.1",
             "--listen",
             "127.0.79.1");
-    first.succeed("kit", "write", directory.resolve("kit").toString(), "--passphrase-file", phrase);
+    first.runChecked(
+        "kit", "write", directory.resolve("kit").toString(), "--passphrase-file", phrase);
     String line =
         first
             .run(
@@ -103,15 +104,15 @@ class RemoteFilesIT {
             .strip();
     joined = new LiveGroup(directory.resolve("h2"));
     var join = joined.start("join", line, "--listen", "127.0.79.2").await();
-    assertThat(join.exit()).as("%s", join).isZero();
-    first.succeed(
+    assertThat(join.exitCode()).as("%s", join).isZero();
+    first.runChecked(
         "volume", "add", "v", "--kind", "plain", "--device", disk.toString(), "--archive", "a1");
-    first.succeed("backup", "full", "v");
-    first.succeed(
+    first.runChecked("backup", "full", "v");
+    first.runChecked(
         "group", "operator", "add", "alice", "--to", directory.resolve("alice").toString());
     operator = new LiveGroup(directory.resolve("alice"));
     api =
-        URI.create(first.succeed("console").path("url").asText())
+        URI.create(first.runChecked("console").path("url").asText())
             .resolve("/api/v1/volumes/v/")
             .toString();
   }
@@ -127,7 +128,7 @@ class RemoteFilesIT {
   }
 
   private JsonNode token(String name, String... options) {
-    return first.succeed(
+    return first.runChecked(
         Stream.concat(Stream.of("group", "token", "add", "--name", name), Stream.of(options))
             .toArray(String[]::new));
   }
@@ -150,7 +151,7 @@ class RemoteFilesIT {
         HttpRequest.newBuilder(URI.create(api + path))
             .header("Authorization", "Bearer " + token.path("token").asText());
     JsonNode answer =
-        Cbor.json()
+        Cbor.jsonMapper()
             .readTree(http.send(request.build(), HttpResponse.BodyHandlers.ofString()).body());
     assertThat(Schema.of(schema).misfits(answer)).as("%s", answer).isEmpty();
     return answer;
@@ -177,14 +178,14 @@ class RemoteFilesIT {
     assertThat(to).doesNotExist();
     operator.backstay("restore", "v", "--to", to.toString()).fitting("restore");
     assertThat(to).hasSameBinaryContentAs(disk);
-    assertThat(operator.backstay("restore", "v", "--to", to.toString()).exit()).isEqualTo(4);
-    operator.succeed("restore", "v", "--to", to.toString(), "--overwrite", "--yes");
+    assertThat(operator.backstay("restore", "v", "--to", to.toString()).exitCode()).isEqualTo(4);
+    operator.runChecked("restore", "v", "--to", to.toString(), "--overwrite", "--yes");
   }
 
   @Test
   void downloadsThroughTheGatewayAreExactAndLogged() throws Exception {
     JsonNode token = token("bob", "--may", "files");
-    first.succeed("backup", "hash", "v");
+    first.runChecked("backup", "hash", "v");
     assertThat(get(token, "files?path=/", "api-files").path("entries").findValuesAsText("name"))
         .containsExactly("lost+found", "a.txt", "large");
     assertThat(get(token, "versions?path=/a.txt", "api-versions").findValuesAsText("sizeBytes"))
@@ -196,7 +197,7 @@ class RemoteFilesIT {
         "the download is logged",
         () ->
             first
-                .succeed("group", "log")
+                .runChecked("group", "log")
                 .valueStream()
                 .anyMatch(one ->
                     one.path("user").asText().startsWith("bob (pass")
@@ -206,22 +207,21 @@ class RemoteFilesIT {
   /** A stolen gateway makes none of its own checks. */
   @Test
   void theArchiveItselfChecksThePassAlsoDuringADownload() throws Exception {
-    ServerConfig stolen = ServerConfig.read(first.layout().config("g0"));
+    ServerConfig stolen = ServerConfig.read(first.layout().configFile("g0"));
     String address =
         first
-            .succeed("server", "list")
+            .runChecked("server", "list")
             .valueStream()
             .filter(one -> one.path("name").asText().equals("a1"))
             .findFirst()
             .orElseThrow()
             .path("address")
             .asText();
-    try (NettyNetwork network =
-        new NettyNetwork(ServerProcess.credentials(stolen), Time.system())) {
+    try (NettyNetwork network = new NettyNetwork(ServerProcess.credentials(stolen), Env.system())) {
       GroupDialer dialer =
           new GroupDialer(
               network,
-              new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Time.system()));
+              new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Env.system()));
       assertThat(refusal(dialer.dial("a1", address), Optional.empty(), () -> {}))
           .contains("requires an operator key or a pass");
       assertThat(
@@ -238,30 +238,32 @@ class RemoteFilesIT {
               refusal(
                   dialer.dial("a1", address),
                   signed(token),
-                  () -> first.succeed("group", "token", "revoke", token.at("/pass/id").asText())))
+                  () ->
+                      first.runChecked(
+                          "group", "token", "revoke", token.at("/claims/id").asText())))
           .contains("revoked");
     }
   }
 
-  private static Optional<Signed> signed(JsonNode token) throws RefusedException {
-    return Optional.of(PassText.Token.parse(token.path("token").asText()).pass());
+  private static Optional<SignedContent> signed(JsonNode token) throws BackstayException {
+    return Optional.of(TokenCodec.BearerToken.parse(token.path("token").asText()).signedToken());
   }
 
   /** Downloads the point so slowly that it would take minutes, and returns why that was refused. */
-  private static String refusal(Channel channel, Optional<Signed> pass, Runnable onceBegun)
+  private static String refusal(Channel channel, Optional<SignedContent> pass, Runnable onceBegun)
       throws Exception {
     try (channel) {
       channel.send(
           Frame.of(
               new Message.OpenFiles(
-                  "v", 0, pass, Message.OpenFiles.Wanted.IMAGE, Optional.empty(), "", 300_000)));
+                  "v", 0, pass, Message.OpenFiles.Mode.IMAGE, Optional.empty(), "", 300_000)));
       while (true) {
         Frame frame = channel.receive();
         frame.payload().close();
         if (frame.message() instanceof Message.FileBegin) onceBegun.run();
         if (frame.message() instanceof Message.FilesEnd) return "nothing was refused";
-        if (frame.message() instanceof Message.Answer(Reply.Refused refused))
-          return refused.refusal().message();
+        if (frame.message() instanceof Message.Response(Reply.Refused refused))
+          return refused.error().message();
       }
     }
   }
@@ -284,16 +286,16 @@ class RemoteFilesIT {
           "the programs end",
           () -> programs.stream().allMatch(program -> program.info().command().isEmpty()));
     }
-    Await.until("the archive answers", () -> first.backstay("export", "list", "v").exit() == 0);
-    assertThat(first.succeed("export", "list", "v")).isEmpty();
-    assertThat(first.succeed("point", "list", "v").toString())
+    Await.until("the archive answers", () -> first.backstay("export", "list", "v").exitCode() == 0);
+    assertThat(first.runChecked("export", "list", "v")).isEmpty();
+    assertThat(first.runChecked("point", "list", "v").toString())
         .doesNotContain("download/", "export/");
     assertThat(temporaryDirectories()).isEmpty();
   }
 
   private List<String> temporaryDirectories() throws IOException {
     String archive =
-        Cbor.hash(ServerConfig.read(joined.layout().config("a1")).directory()).substring(0, 8);
+        Cbor.hash(ServerConfig.read(joined.layout().configFile("a1")).directory()).substring(0, 8);
     return Stream.of(Path.of(System.getProperty("java.io.tmpdir")).toFile().list())
         .filter(name -> name.startsWith("backstay-files-" + archive))
         .toList();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,15 +41,15 @@ class ReplacedServersIT {
         LiveGroup.launched(
             directory.resolve("group"), "--storages", "2", "--proxies", "2", "--archives", "2");
     volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3, "--server", "s0");
-    group.succeed("volume", "standby", "add", "vol0", "--server", "s1");
-    volume.join("s1");
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("volume", "standby", "add", "vol0", "--server", "s1");
+    volume.addStorage("s1");
+    group.runChecked("backup", "full", "vol0");
   }
 
   /** Kills the process of a server, and removes its files. */
   private void lose(String server) throws IOException, InterruptedException {
     System.out.println("lost: " + server);
-    volume.writer().leave(server);
+    volume.writer().removeStorage(server);
     Files.move(group.directory().resolve("servers/" + server), directory.resolve("lost-" + server));
     group.kill(server);
   }
@@ -61,7 +61,7 @@ class ReplacedServersIT {
       long begun = System.nanoTime();
       lose(server);
       List<String> treated = Doctor.heal(group, "writes that your RAID did not send to s1");
-      if (server.startsWith("s")) volume.join(server);
+      if (server.startsWith("s")) volume.addStorage(server);
       System.out.printf("%s: %s, %.0f s%n", server, treated, (System.nanoTime() - begun) / 1e9);
       assertThat(treated).isNotEmpty();
     }
@@ -72,38 +72,40 @@ class ReplacedServersIT {
   @Order(2)
   @Test
   void eachServerIsReplacedByANewOne() throws Exception {
-    group.succeed("up", "--storages", "3", "--proxies", "3", "--archives", "4");
-    String target = volume.show().path("storage").asText();
-    group.succeed("volume", "standby", "add", "vol0", "--server", "s2");
-    volume.join("s2");
-    replaceAway("the target", target, "s2", "volume", "standby", "promote", "vol0", "s2", "--yes");
-    group.succeed("volume", "standby", "remove", "vol0", "--server", target);
-    group.succeed("server", "remove", target);
-    String primary = volume.show().path("primary").asText();
-    replaceAway("the primary archive", primary, "a2", "server", "drain", primary, "--to", "a2");
-    group.succeed("server", "remove", primary);
-    replaceAway("a proxy", "p0", "p2", "server", "drain", "p0", "--to", "p2");
-    group.succeed("server", "remove", "p0");
+    group.runChecked("up", "--storages", "3", "--proxies", "3", "--archives", "4");
+    String target = volume.status().path("storage").asText();
+    group.runChecked("volume", "standby", "add", "vol0", "--server", "s2");
+    volume.addStorage("s2");
+    replaceUnreachable(
+        "the target", target, "s2", "volume", "standby", "promote", "vol0", "s2", "--yes");
+    group.runChecked("volume", "standby", "remove", "vol0", "--server", target);
+    group.runChecked("server", "remove", target);
+    String primary = volume.status().path("primary").asText();
+    replaceUnreachable(
+        "the primary archive", primary, "a2", "server", "drain", primary, "--to", "a2");
+    group.runChecked("server", "remove", primary);
+    replaceUnreachable("a proxy", "p0", "p2", "server", "drain", "p0", "--to", "p2");
+    group.runChecked("server", "remove", "p0");
     String second = primary.equals("a0") ? "a1" : "a0";
     replace("the second archive", second, "a3", "server", "drain", second, "--to", "a3");
-    group.succeed("server", "remove", second);
+    group.runChecked("server", "remove", second);
     assertAllAreEqual(target.equals("s0") ? "s1" : "s0", "s2");
-    assertThat(volume.show().path("archives")).hasSize(2);
+    assertThat(volume.status().path("archives")).hasSize(2);
   }
 
   /** Replaces a server that stays unreachable until the replacement is done. */
-  private void replaceAway(String what, String old, String next, String... command)
+  private void replaceUnreachable(String what, String old, String next, String... command)
       throws Exception {
     long pid = group.pid(old);
-    volume.writer().leave(old);
+    volume.writer().removeStorage(old);
     LiveGroup.signal("STOP", pid);
     replace(what, old, next, command);
-    JsonNode before = volume.show();
+    JsonNode before = volume.status();
     LiveGroup.signal("CONT", pid);
     while (group.backstay("status").json().toString().contains("\"state\":\"DOWN\""))
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     for (String field : List.of("storage", "primary", "archives", "proxies"))
-      assertThat(volume.show().path(field))
+      assertThat(volume.status().path(field))
           .as("%s after %s is back", field, old)
           .isEqualTo(before.path(field));
   }
@@ -112,14 +114,14 @@ class ReplacedServersIT {
     long begun = System.nanoTime();
     LiveGroup.Running running = group.start(command);
     if (next.startsWith("p"))
-      while (!volume.show().path("proxies").toString().contains(next)
-          && running.process().isAlive()) Time.system().sleep(LiveGroup.ASK_EVERY);
+      while (!volume.status().path("proxies").toString().contains(next)
+          && running.process().isAlive()) Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     else
       Transfers.awaitSent(
           group, next + "/" + (next.startsWith("s") ? "storage" : "archive"), "vol0", 0, running);
     group.kill(next);
     LiveGroup.Ran answer = running.await();
-    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     System.out.printf("%s: %s by %s, %.0f s%n", what, old, next, (System.nanoTime() - begun) / 1e9);
   }
 

@@ -32,19 +32,19 @@ class ScrubProofIT {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
         ContinuousVolume two = backedUp(group, "two", "a0", "a1");
         ContinuousVolume one = backedUp(group, "one", "a0")) {
-      JsonNode intact = group.succeed("verify", "--full");
+      JsonNode intact = group.runChecked("verify", "--full");
       assertThat(intact.path("copies").asInt()).isEqualTo(3);
       assertThat(intact.path("repaired").asInt()).isZero();
 
       flip(two.at("a1", "archive").resolve(IMAGE));
       flip(two.at("a0", "archive").resolve("image-000000.sums-copy"));
-      JsonNode healed = group.succeed("verify", "two", "--full");
+      JsonNode healed = group.runChecked("verify", "two", "--full");
       assertThat(healed.path("healed").toString()).contains("two on a1: " + IMAGE);
       assertThat(healed.path("repaired").asInt()).isEqualTo(1);
 
       flip(one.at("a0", "archive").resolve(IMAGE));
       LiveGroup.Ran damaged = group.backstay("verify", "--full", "--archive", "a0");
-      assertThat(damaged.exit()).as("%s", damaged).isEqualTo(9);
+      assertThat(damaged.exitCode()).as("%s", damaged).isEqualTo(9);
       Await.slowlyUntil(
           "a hash backup has made new points, and the old ones are named",
           () -> group.backstay("doctor").toString().contains("points-damaged"));

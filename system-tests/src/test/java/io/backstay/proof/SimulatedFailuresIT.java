@@ -30,30 +30,30 @@ class SimulatedFailuresIT {
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0"), seed)) {
-      volume.writes().rest(REST);
+      volume.writes().writeInterval(REST);
       volume.backUp();
 
       // The process that replaces the killed one ends the failure by itself, without a supervisor.
-      long killed = group.process("a0").orElseThrow().pid();
+      long killed = group.findProcess("a0").orElseThrow().pid();
       simulate(group, "fail-server", "a0", "--duration", "10s");
       volume.await(
           "another process of a0",
-          () -> group.process("a0").filter(process -> process.pid() != killed).isPresent());
+          () -> group.findProcess("a0").filter(process -> process.pid() != killed).isPresent());
       group.kill("supervisor");
       awaitEnd(group, volume);
-      group.succeed("up");
+      group.runChecked("up");
 
       simulate(group, "fail-disk", "a0", "--duration", "3s");
       awaitEnd(group, volume);
       simulate(group, "fail-disk", "s0", "--duration", "1h");
-      volume.await("trouble", () -> volume.show().path("trouble").toString().contains("error"));
-      group.succeed("drill", "end");
+      volume.await("an error", () -> volume.status().path("errors").toString().contains("error"));
+      group.runChecked("drill", "end");
       awaitEnd(group, volume);
       simulate(group, "partition", "s0", "p0", "--duration", "1h");
       volume.await(
           "a log that is not sent",
-          () -> volume.show().path("trouble").toString().contains("no proxy"));
-      group.succeed("drill", "end");
+          () -> volume.status().path("errors").toString().contains("no proxy"));
+      group.runChecked("drill", "end");
       awaitEnd(group, volume);
 
       volume.end();
@@ -64,7 +64,7 @@ class SimulatedFailuresIT {
   private static void simulate(LiveGroup group, String... failure) throws Exception {
     List<String> line = new ArrayList<>(List.of("drill"));
     line.addAll(List.of(failure));
-    JsonNode answer = group.succeed(line.toArray(String[]::new));
+    JsonNode answer = group.runChecked(line.toArray(String[]::new));
     assertThat(Schema.of("drill-list").misfits(answer)).isEmpty();
     assertThat(answer.path("simulated")).as("%s", answer).hasSize(1);
     assertThat(kinds(group)).contains("simulated-failure");
@@ -72,7 +72,7 @@ class SimulatedFailuresIT {
 
   private static void awaitEnd(LiveGroup group, ContinuousVolume volume) throws Exception {
     volume.await("the end of the failure", () -> !kinds(group).contains("simulated-failure"));
-    volume.writes().awaitMore(10);
+    volume.writes().awaitMoreWrites(10);
     volume.snapshot("after");
   }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,10 +33,11 @@ class SmallFilesIT {
   @BeforeAll
   void start(@TempDir Path directory) throws IOException, InterruptedException {
     group = LiveGroup.launched(directory.resolve("group"));
-    group.succeed("volume", "add", "vol0", "--kind", "logged", "--size", "16M");
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("volume", "add", "vol0", "--kind", "logged", "--size", "16M");
+    group.runChecked("backup", "full", "vol0");
     while (!Files.exists(at("servers/a0/recovery.kit"))
-        || !Files.exists(at("servers/a0/catalog-copy"))) Time.system().sleep(LiveGroup.ASK_EVERY);
+        || !Files.exists(at("servers/a0/catalog-copy")))
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
   }
 
   private Path at(String name) {
@@ -44,10 +45,10 @@ class SmallFilesIT {
   }
 
   private void recovered(String what) throws IOException, InterruptedException {
-    JsonNode done = group.succeed("recover", "run", "--yes");
+    JsonNode done = group.runChecked("recover", "run", "--yes");
     System.out.println(what + ": " + done.path("steps"));
-    assertThat(group.backstay("doctor").exit()).as(what).isZero();
-    assertThat(group.succeed("volume", "list").toString()).as(what).contains("vol0");
+    assertThat(group.backstay("doctor").exitCode()).as(what).isZero();
+    assertThat(group.runChecked("volume", "list").toString()).as(what).contains("vol0");
   }
 
   @Test
@@ -68,7 +69,7 @@ class SmallFilesIT {
   @Test
   void aCatalogWithoutSnapshotsStartsFromAnotherServersCopy() throws Exception {
     group.kill("c0"); // The next log has no entries.
-    group.succeed("up");
+    group.runChecked("up");
     try (Stream<Path> files = Files.list(at("servers/c0/catalog"))) {
       for (Path file : files.filter(one -> one.toString().contains("snapshot")).toList())
         Files.delete(file);
@@ -90,6 +91,6 @@ class SmallFilesIT {
     });
     recovered("database of Temporal");
     assertThat(at("temporal/damaged-0.db")).hasBinaryContent(content);
-    group.succeed("verify", "vol0");
+    group.runChecked("verify", "vol0");
   }
 }

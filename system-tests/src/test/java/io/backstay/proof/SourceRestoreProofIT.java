@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Schema;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,9 +41,9 @@ class SourceRestoreProofIT {
     directory = made;
     group = LiveGroup.launched(directory.resolve("group"));
     String size = MEBIBYTES + "M";
-    group.succeed("volume", "add", "vol0", "--kind", "logged", "--size", size);
+    group.runChecked("volume", "add", "vol0", "--kind", "logged", "--size", size);
     write(files("first"));
-    group.succeed("backup", "full", "vol0");
+    group.runChecked("backup", "full", "vol0");
   }
 
   private Path files(String name) throws IOException {
@@ -59,9 +59,9 @@ class SourceRestoreProofIT {
   /** A killed storage needs a moment before it serves the volume again. */
   private String uri() throws IOException, InterruptedException {
     while (true) {
-      JsonNode uri = group.succeed("volume", "show", "vol0").path("volume").path("nbdUri");
+      JsonNode uri = group.runChecked("volume", "show", "vol0").path("volume").path("nbdUri");
       if (uri.isTextual()) return uri.asText();
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     }
   }
 
@@ -93,7 +93,7 @@ class SourceRestoreProofIT {
     group.killAndAwaitNext("s0");
     group.killAndAwaitNext("a0");
     LiveGroup.Ran answer = command.await();
-    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     return fitting("restore-in-place", answer.json());
   }
 
@@ -103,8 +103,9 @@ class SourceRestoreProofIT {
   }
 
   private void assertProtected() throws IOException, InterruptedException {
-    group.succeed("run", "wait", "hash-backup/vol0");
-    assertThat(group.succeed("snapshot", "take", "vol0").path("restorable").asBoolean()).isTrue();
+    group.runChecked("run", "wait", "hash-backup/vol0");
+    assertThat(group.runChecked("snapshot", "take", "vol0").path("restorable").asBoolean())
+        .isTrue();
     assertThat(group.backstay("doctor").json().path("findings")).isEmpty();
   }
 
@@ -128,7 +129,7 @@ class SourceRestoreProofIT {
       LiveGroup.Ran answer = group.backstay("doctor", "vol0");
       JsonNode finding = answer.json().path("findings").path(0);
       if (finding.path("kind").asText().startsWith("storage-l")) return finding;
-      Time.system().sleep(LiveGroup.ASK_EVERY);
+      Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     }
   }
 
@@ -136,12 +137,12 @@ class SourceRestoreProofIT {
   void aMistakeIsRolledBackAndSoIsTheRollback() throws Exception {
     Path right = files("right");
     write(right);
-    group.succeed("snapshot", "take", "vol0", "--label", "right");
+    group.runChecked("snapshot", "take", "vol0", "--label", "right");
     Path wrong = files("wrong");
     write(wrong);
     fitting(
         "restore-in-place-dry-run",
-        group.succeed("restore", "vol0", "--in-place", "--dry-run", "--label", "right"));
+        group.runChecked("restore", "vol0", "--in-place", "--dry-run", "--label", "right"));
     JsonNode restored = restore("--label", "right");
     assertHas(right);
     assertProtected();

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Setup;
-import io.backstay.seam.Time;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -51,8 +51,8 @@ class StrangersIT {
 
   /** A configuration for a server at the archive's address, with a directory of its own. */
   private ObjectNode atTheArchivesAddress(Path configuration) throws IOException {
-    ObjectNode config = (ObjectNode) Cbor.json().readTree(configuration.toFile());
-    JsonNode archive = Cbor.json().readTree(configuration("a0").toFile());
+    ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(configuration.toFile());
+    JsonNode archive = Cbor.jsonMapper().readTree(configuration("a0").toFile());
     config.put("listen", archive.path("listen").asText());
     config.put("directory", directory.resolve("stranger" + strangers++).toString());
     config.putNull("metricsListen");
@@ -63,16 +63,16 @@ class StrangersIT {
     return group.directory().resolve("configs").resolve(server + ".json");
   }
 
-  private Layout otherGroup() throws Exception {
-    Layout other = new Layout(directory.resolve("other"));
-    new Setup(other, Time.system()).make(GroupOptions.DEFAULT);
+  private GroupLayout otherGroup() throws Exception {
+    GroupLayout other = new GroupLayout(directory.resolve("other"));
+    new GroupSetup(other, Env.system()).create(GroupOptions.DEFAULT);
     return other;
   }
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveOfAnotherGroupGetsNothingRuleK1() throws Exception {
-    ObjectNode config = atTheArchivesAddress(otherGroup().config("a0"));
+    ObjectNode config = atTheArchivesAddress(otherGroup().configFile("a0"));
     assertRefused("vol0", config, "certificate");
   }
 
@@ -80,7 +80,7 @@ class StrangersIT {
   @Execution(ExecutionMode.SAME_THREAD)
   void aServerWithAnotherServersCertificateIsNotAcceptedAsTheArchiveRuleK5() throws Exception {
     ObjectNode config = atTheArchivesAddress(configuration("a0"));
-    JsonNode storage = Cbor.json().readTree(configuration("s0").toFile());
+    JsonNode storage = Cbor.jsonMapper().readTree(configuration("s0").toFile());
     config.set("certificateFile", storage.path("certificateFile"));
     config.set("keyFile", storage.path("keyFile"));
     assertRefused("vol1", config, "it is s0, a storage");
@@ -88,8 +88,8 @@ class StrangersIT {
 
   private void assertRefused(String volume, ObjectNode stranger, String reason) throws Exception {
     Path source = Volumes.make(directory.resolve(volume + ".img"), MEBIBYTES, strangers);
-    group.succeed("volume", "add", volume, "--kind", "plain", "--device", source.toString());
-    long supervisor = group.succeed("status").path("supervisor").path("pid").asLong();
+    group.runChecked("volume", "add", volume, "--kind", "plain", "--device", source.toString());
+    long supervisor = group.runChecked("status").path("supervisor").path("pid").asLong();
     // A server also keeps the identity of its directory next to its configuration.
     Path own = Files.createDirectory(directory.resolve("stranger-of-" + volume));
     Path file = Files.writeString(own.resolve("a0.json"), stranger.toString());
@@ -105,7 +105,7 @@ class StrangersIT {
       assertThat(waiting.path("waiting").toString()).contains("a0");
       JsonNode seen = archive();
       assertThat(seen.path("state").asText()).isNotEqualTo("UP");
-      assertThat(seen.path("trouble").asText()).contains(reason);
+      assertThat(seen.path("error").asText()).contains(reason);
       assertThat(Path.of(stranger.path("directory").asText(), "archive", "volumes", volume))
           .doesNotExist();
     } finally {
@@ -115,7 +115,7 @@ class StrangersIT {
       }
       LiveGroup.signal("CONT", supervisor);
     }
-    assertThat(backup.await().exit()).isZero();
+    assertThat(backup.await().exitCode()).isZero();
     Volumes.assertRestores(group, volume, source);
   }
 
@@ -131,7 +131,7 @@ class StrangersIT {
     Files.copy(Path.of(System.getenv("BACKSTAY_TEMPORAL")), program);
     for (Path open : List.of(directory, program))
       Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxr-xr-x"));
-    JsonNode temporal = group.succeed("status").path("temporal");
+    JsonNode temporal = group.runChecked("status").path("temporal");
     String address = temporal.path("address").asText();
     String operator = group.directory().resolve("operator/operator").toString();
 
@@ -180,17 +180,17 @@ class StrangersIT {
   void aCallerWithAnotherGroupsCertificateGetsNoAnswerRuleK5() throws Exception {
     Path asking = Files.createDirectories(directory.resolve("asking"));
     Files.copy(group.directory().resolve("group.json"), asking.resolve("group.json"));
-    Layout other = new Layout(directory.resolve("asking-other"));
-    new Setup(other, Time.system()).make(GroupOptions.DEFAULT);
-    Files.move(other.operator(), asking.resolve("operator"));
-    Files.move(other.authority(), asking.resolve("ca"));
+    GroupLayout other = new GroupLayout(directory.resolve("asking-other"));
+    new GroupSetup(other, Env.system()).create(GroupOptions.DEFAULT);
+    Files.move(other.operatorDirectory(), asking.resolve("operator"));
+    Files.move(other.caDirectory(), asking.resolve("ca"));
 
     LiveGroup.Ran status = group.backstay("status", "--dir", asking.toString());
 
-    assertThat(status.exit()).as(status.toString()).isEqualTo(3);
+    assertThat(status.exitCode()).as(status.toString()).isEqualTo(3);
     for (JsonNode server : status.json().path("servers")) {
       assertThat(server.path("state").asText()).isNotEqualTo("UP");
-      assertThat(server.path("trouble").asText()).contains("certificate");
+      assertThat(server.path("error").asText()).contains("certificate");
     }
     assertThat(Files.readString(group.directory().resolve("logs/c0.log")))
         .as("the catalog is asked first")

@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -51,7 +51,7 @@ final class TemporalCluster implements AutoCloseable {
     assertFalse(programs.isEmpty(), "PostgreSQL is missing");
     TemporalCluster cluster = new TemporalCluster(directory, programs + "/", free(), free());
     Files.createDirectories(directory);
-    CertificateAuthority.openOrCreate(directory, "cluster", Time.system())
+    CertificateAuthority.openOrCreate(directory, "cluster", Env.system())
         .issue("server", Role.OPERATOR, directory, NAME);
     cluster.configure(group);
     cluster.makeDatabases();

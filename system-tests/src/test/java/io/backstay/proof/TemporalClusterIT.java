@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -30,11 +30,11 @@ class TemporalClusterIT {
             TemporalCluster.start(
                 directory.resolve("cluster"), group.directory().resolve("ca/ca.crt"))) {
       Path disk = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 10);
-      group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
+      group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       String[] check = line(cluster.options(), "temporal", "check", cluster.address());
       JsonNode first = group.backstay(check).json();
       while (first.at("/findings/0/next").isTextual()) { // not serving yet
-        Time.system().sleep(LiveGroup.ASK_EVERY);
+        Env.system().sleep(LiveGroup.QUERY_INTERVAL);
         first = group.backstay(check).json();
       }
       assertThat(first.at("/findings/2/next").asText())
@@ -46,9 +46,9 @@ class TemporalClusterIT {
       Transfers.awaitBackedUp(group, "vol0", 1);
       LiveGroup.Ran moved =
           group.backstay(line(cluster.options(), "temporal", "move", cluster.address()));
-      assertThat(moved.exit()).as("%s%n%s", moved, cluster.printed()).isZero();
-      assertThat(last.await().exit()).isZero();
-      assertThat(group.succeed("temporal", "check").path("findings"))
+      assertThat(moved.exitCode()).as("%s%n%s", moved, cluster.printed()).isZero();
+      assertThat(last.await().exitCode()).isZero();
+      assertThat(group.runChecked("temporal", "check").path("findings"))
           .hasSize(6)
           .noneMatch(one -> one.has("next"));
       String[] foreign =
@@ -70,7 +70,7 @@ class TemporalClusterIT {
           .contains("temporal-unreachable", cluster.address(), "backstay temporal check");
       cluster.startAgain();
       LiveGroup.Ran answer = backup.await();
-      assertThat(answer.exit()).as("%s%n%s", answer, cluster.printed()).isZero();
+      assertThat(answer.exitCode()).as("%s%n%s", answer, cluster.printed()).isZero();
 
       Volumes.assertRestores(group, "vol0", disk);
     }

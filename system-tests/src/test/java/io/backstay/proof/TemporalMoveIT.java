@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -35,7 +35,7 @@ class TemporalMoveIT {
    * Configures the server with its own authority. The server also trusts the members of the group.
    */
   private String configure(Path group) throws IOException {
-    CertificateAuthority.openOrCreate(directory, "cluster", Time.system())
+    CertificateAuthority.openOrCreate(directory, "cluster", Env.system())
         .issue("server", Role.OPERATOR, directory, NAME);
     Path trusted = directory.resolve("trusted.crt");
     Files.writeString(
@@ -53,7 +53,7 @@ class TemporalMoveIT {
             "authority", trusted.toString(),
             "certificate", directory.resolve("server.crt").toString(),
             "key", directory.resolve("server.key").toString());
-    Files.write(directory.resolve("server.json"), Cbor.json().writeValueAsBytes(settings));
+    Files.write(directory.resolve("server.json"), Cbor.jsonMapper().writeValueAsBytes(settings));
     return address;
   }
 
@@ -78,12 +78,12 @@ class TemporalMoveIT {
       Process server = serve();
       try {
         Path disk = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 10);
-        group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
+        group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
         List<String> there =
             List.of(address, "--name", NAME, "--ca", directory.resolve("ca.crt").toString());
         JsonNode found = group.backstay(line(there, "temporal", "check")).json().path("findings");
         while (found.size() == 1) { // not serving yet
-          Time.system().sleep(LiveGroup.ASK_EVERY);
+          Env.system().sleep(LiveGroup.QUERY_INTERVAL);
           found = group.backstay(line(there, "temporal", "check")).json().path("findings");
         }
         assertThat(found.path(2).path("next").asText())
@@ -91,9 +91,9 @@ class TemporalMoveIT {
 
         LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "1MiB/s");
         Transfers.awaitBackedUp(group, "vol0", 1);
-        group.succeed(line(there, "temporal", "move", "--encrypt"));
-        assertThat(last.await().exit()).isZero();
-        assertThat(group.succeed("temporal", "check").path("findings"))
+        group.runChecked(line(there, "temporal", "move", "--encrypt"));
+        assertThat(last.await().exitCode()).isZero();
+        assertThat(group.runChecked("temporal", "check").path("findings"))
             .hasSize(6)
             .noneMatch(one -> one.has("next"));
 
@@ -104,7 +104,7 @@ class TemporalMoveIT {
             .contains("temporal-unreachable", address, "backstay temporal check");
         server = serve();
         LiveGroup.Ran answer = backup.await();
-        assertThat(answer.exit()).as(answer.toString()).isZero();
+        assertThat(answer.exitCode()).as(answer.toString()).isZero();
 
         JsonNode history =
             group.temporal("workflow", "show", "-w", "full-backup/vol0", "-o", "json").json();
@@ -113,8 +113,8 @@ class TemporalMoveIT {
             .allSatisfy(
                 all -> assertThat(all.findValuesAsText("encoding")).containsOnly(ENCRYPTED));
         String alice = directory.resolve("alice").toString();
-        group.succeed("group", "operator", "add", "alice", "--to", alice);
-        assertThat(group.succeed("--dir", alice, "run", "show", "full-backup/vol0").toString())
+        group.runChecked("group", "operator", "add", "alice", "--to", alice);
+        assertThat(group.runChecked("--dir", alice, "run", "show", "full-backup/vol0").toString())
             .as("with the key that a new operator got")
             .contains("\"volume\":\"vol0\"");
 

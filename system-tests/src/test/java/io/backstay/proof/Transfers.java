@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,7 +14,7 @@ import java.util.List;
 /** The progress of a group's servers, read from their files so that no server has to be queried. */
 final class Transfers {
   private static final Duration WAIT_MAX = Duration.ofMinutes(4);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(50);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
   private Transfers() {}
 
@@ -25,11 +25,11 @@ final class Transfers {
 
   private static long await(String what, long bytes, Progress progress)
       throws IOException, InterruptedException {
-    long until = Time.system().nanos() + WAIT_MAX.toNanos();
-    while (Time.system().nanos() < until) {
+    long until = Env.system().nanoTime() + WAIT_MAX.toNanos();
+    while (Env.system().nanoTime() < until) {
       long durable = progress.bytes();
       if (durable >= bytes) return durable;
-      Time.system().sleep(LOOK_EVERY);
+      Env.system().sleep(POLL_INTERVAL);
     }
     throw new AssertionError("%s is never seen at %d durable bytes".formatted(what, bytes));
   }
@@ -71,7 +71,7 @@ final class Transfers {
     while (command.process().isAlive()) {
       for (JsonNode entry : running(metadata(group, server, volume)))
         if (entry.at("/progress/bytesSent").asLong() >= bytes) return;
-      Time.system().sleep(LOOK_EVERY);
+      Env.system().sleep(POLL_INTERVAL);
     }
   }
 
@@ -105,8 +105,8 @@ final class Transfers {
 
   /** Reads a metadata file. Such files are always replaced atomically. */
   private static JsonNode metadata(Path file) throws IOException {
-    if (!Files.exists(file)) return Cbor.json().createObjectNode();
+    if (!Files.exists(file)) return Cbor.jsonMapper().createObjectNode();
     String text = Files.readString(file);
-    return Cbor.json().readTree(text.substring(text.indexOf('\n')));
+    return Cbor.jsonMapper().readTree(text.substring(text.indexOf('\n')));
   }
 }

@@ -53,7 +53,7 @@ final class Volumes {
   /** Restores the newest point of a volume, and compares every byte with its source. */
   static void assertRestores(LiveGroup group, String volume, Path source) throws IOException {
     Path target = group.directory().resolveSibling(volume + ".restored");
-    group.succeed("restore", volume, "--to", target.toString());
+    group.runChecked("restore", volume, "--to", target.toString());
     assertSameBytes(source, target);
     Files.delete(target);
   }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.contentOf;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.twin.Await;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,8 +21,8 @@ class WaitingRunsIT {
 
   private Path addVolume(LiveGroup group, String name) throws Exception {
     Path disk = Volumes.make(Files.createDirectory(directory.resolve(name)).resolve("disk"), 4, 10);
-    group.succeed("volume", "add", name, "--kind", "plain", "--device", disk.toString());
-    group.succeed("backup", "full", name);
+    group.runChecked("volume", "add", name, "--kind", "plain", "--device", disk.toString());
+    group.runChecked("backup", "full", name);
     return disk;
   }
 
@@ -33,12 +33,12 @@ class WaitingRunsIT {
       Files.delete(disk);
       Files.delete(disk.getParent());
 
-      Answer failed = group.ask("recover", "run", "--yes");
+      CliResult failed = group.runJson("recover", "run", "--yes");
 
-      assertThat(failed.exit()).as("%s", failed).isNotZero();
+      assertThat(failed.exitCode()).as("%s", failed).isNotZero();
       assertThat(failed.out() + failed.err()).contains("directory", disk.getParent().toString());
       Files.createDirectory(disk.getParent());
-      group.succeed("recover", "run", "--yes");
+      group.runChecked("recover", "run", "--yes");
       assertThat(disk).isNotEmptyFile();
     }
   }
@@ -64,7 +64,7 @@ class WaitingRunsIT {
                             && line.contains("hash-backup/vol")));
       });
 
-      assertThat(backup.getFirst().await().exit()).isZero();
+      assertThat(backup.getFirst().await().exitCode()).isZero();
     }
   }
 }

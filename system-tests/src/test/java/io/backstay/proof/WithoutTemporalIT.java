@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,24 +20,24 @@ class WithoutTemporalIT {
   void aWaitingBackupOutlivesTheDatabaseAndARestoreNeedsOnlyTheArchive() throws Exception {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
       Path disk = Volumes.make(directory.resolve("vol0.img"), 64, 10);
-      group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
+      group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       LiveGroup.Running backup = group.start("backup", "full", "vol0", "--rate-limit", "4MiB/s");
       Transfers.awaitBackedUp(group, "vol0", 1);
 
       LiveGroup.signal("STOP", group.pid("temporal"));
       for (String suffix : List.of("", "-journal"))
-        Files.deleteIfExists(Path.of(group.layout().temporalState() + suffix));
+        Files.deleteIfExists(Path.of(group.layout().temporalDatabaseFile() + suffix));
       group.kill("temporal");
       LiveGroup.Ran answer = backup.await();
-      assertThat(answer.exit()).as("%s", answer).isZero();
-      assertThat(group.succeed("point", "list", "vol0")).hasSize(1);
+      assertThat(answer.exitCode()).as("%s", answer).isZero();
+      assertThat(group.runChecked("point", "list", "vol0")).hasSize(1);
 
       List<Long> frozen = List.of(group.pid("temporal"), group.pid("c0"));
       for (long pid : frozen) LiveGroup.signal("STOP", pid);
       try {
         Path restored = directory.resolve("restored.img");
-        Answer direct = group.run("restore", "vol0", "--to", restored.toString());
-        assertThat(direct.exit()).as("%s", direct).isZero();
+        CliResult direct = group.run("restore", "vol0", "--to", restored.toString());
+        assertThat(direct.exitCode()).as("%s", direct).isZero();
         assertThat(direct.err()).contains("not a durable run");
         assertThat(Files.mismatch(restored, disk)).isEqualTo(-1);
       } finally {

@@ -3,7 +3,7 @@ package io.backstay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
@@ -23,15 +23,15 @@ class FrozenStorageIT {
 
   private static final int SEND_QUEUE = 3;
 
-  private final Tools tools = new Tools(System.getenv("PATH"));
+  private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
   @TempDir private Path directory;
 
   @Test
   void theGuestKeepsWritingIfTheJobIsAbortedDuringARead() throws Exception {
     Prerequisites.requireTemporal();
     Prerequisites.requirePrograms("ss");
-    try (TestMachine machine = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
-        MachineGroup group = MachineGroup.up(directory, machine)) {
+    try (TestVm vm = TestVm.start(Files.createDirectory(directory.resolve("vm")));
+        VmGroup group = VmGroup.up(directory, vm)) {
       group.other("vm", "add", "web");
       group.other("backup", "full", "web-vdb", "--rate-limit", "512KiB/s", "--detach");
       Await.until("a connection", () -> !queuedBytes(SEND_QUEUE).isEmpty());
@@ -40,7 +40,7 @@ class FrozenStorageIT {
           () ->
               group.backstay("status").json().path("operations").findValues("bytesDone").stream()
                   .anyMatch(bytes -> bytes.asLong() > 0));
-      long qemu = pid(machine.machine().uuid(), "-blockdev");
+      long qemu = pid(vm.vm().uuid(), "-blockdev");
       long storage = group.pid("s0");
 
       // Freezing QEMU first ensures that the server freezes between a request and its reply.
@@ -54,28 +54,28 @@ class FrozenStorageIT {
         } finally {
           LiveGroup.signal("CONT", qemu);
         }
-        machine.awaitWrites(20);
+        vm.awaitWrites(20);
         // A small reply was for a block status request.
       } while (queuedBytes(SEND_QUEUE).stream().noneMatch(bytes -> bytes > 100 << 10));
       try {
-        tools.run("timeout", "60", directory + "/vm/bin/virsh", "domjobabort", "web");
-        machine.awaitWrites(200);
+        programRunner.run("timeout", "60", directory + "/vm/bin/virsh", "domjobabort", "web");
+        vm.awaitWrites(200);
       } finally {
         LiveGroup.signal("CONT", storage);
       }
 
-      assertThat(machine.errors()).isZero();
+      assertThat(vm.errors()).isZero();
     }
   }
 
   private static long pid(String... arguments) throws IOException {
-    return ProcessTable.ofThisMachine().withArguments(List.of(arguments)).getFirst().pid();
+    return ProcessTable.ofThisHost().findByArguments(List.of(arguments)).getFirst().pid();
   }
 
   /** For each connection to QEMU's NBD server, the bytes in one of its queues. */
   private List<Long> queuedBytes(int column) {
     try {
-      return tools
+      return programRunner
           .run("ss", "--unix", "--no-header")
           .lines()
           .filter(line -> line.contains(directory.toString()) && line.contains(".nbd"))

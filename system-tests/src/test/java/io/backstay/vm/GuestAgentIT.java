@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.Devices;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Env;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.FrozenDisk.Consistency;
-import io.backstay.seam.Time;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -42,11 +42,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("vm")
 class GuestAgentIT {
   private static final int MIB = 1 << 20;
-  private static final int LOOKS_MAX = 1200;
+  private static final int POLLS_MAX = 1200;
 
-  private final Tools tools = new Tools(System.getenv("PATH"));
+  private final ProgramRunner tools = new ProgramRunner(System.getenv("PATH"));
   private Path directory;
-  private TestMachine host;
+  private TestVm host;
   private String disk;
 
   @BeforeAll
@@ -57,17 +57,17 @@ class GuestAgentIT {
     Path script = Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest");
     assertTrue(
         tools.succeeds(script.toRealPath().toString(), guest.toString()), "no Linux for a guest");
-    host = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
+    host = TestVm.start(Files.createDirectory(directory.resolve("vm")));
     host.switchOff();
     tools.run("mkfs.ext4", "-q", image().toString(), "64M");
     tools.run("truncate", "-s", "256M", directory.resolve("busy.img").toString());
     Path description = Files.writeString(directory.resolve("linux.xml"), description(guest));
     host.virsh("define", description.toString());
     host.virsh("start", "linux");
-    disk = new VmDisk(host.virsh("domuuid", "linux"), "vda").path();
+    disk = new VmDisk(host.virsh("domuuid", "linux"), "vda").pseudoPath();
     awaitWrites();
-    for (int look = 0; !tools(host).succeeds("virsh", "domfsthaw", "linux"); look++)
-      pause(look, "the agent does not answer");
+    for (int poll = 0; !tools(host).succeeds("virsh", "domfsthaw", "linux"); poll++)
+      pause(poll, "the agent does not answer");
   }
 
   @AfterAll
@@ -104,20 +104,20 @@ class GuestAgentIT {
     return directory.resolve("console");
   }
 
-  private static Tools tools(TestMachine host) {
-    return new Tools(host.path());
+  private static ProgramRunner tools(TestVm host) {
+    return new ProgramRunner(host.path());
   }
 
-  private static void pause(int look, String wrong) throws InterruptedException {
-    assertThat(look).as(wrong).isLessThan(LOOKS_MAX);
-    Time.system().sleep(Duration.ofMillis(100));
+  private static void pause(int poll, String wrong) throws InterruptedException {
+    assertThat(poll).as(wrong).isLessThan(POLLS_MAX);
+    Env.system().sleep(Duration.ofMillis(100));
   }
 
   /** Waits for new writes, which show that the guest is not frozen. */
   private void awaitWrites() throws IOException, InterruptedException {
     long before = Files.exists(console()) ? written() : 0;
-    for (int look = 0; !Files.exists(console()) || written() < before + 3; look++)
-      pause(look, "the guest does not write");
+    for (int poll = 0; !Files.exists(console()) || written() < before + 3; poll++)
+      pause(poll, "the guest does not write");
   }
 
   private long written() throws IOException {
@@ -128,7 +128,7 @@ class GuestAgentIT {
   }
 
   private FrozenDisk freeze() throws IOException {
-    return TestMachine.devices(host.path(), directory).freeze(disk, List.of(disk)).orElseThrow();
+    return TestVm.devices(host.path(), directory).freeze(disk, List.of(disk)).orElseThrow();
   }
 
   /** On the disk in use, the journal of the file system would have to be replayed. */
@@ -144,7 +144,7 @@ class GuestAgentIT {
       Files.write(copy, all);
     }
     assertThat(frozen.consistency()).isEqualTo(Consistency.COMPLETE);
-    frozen.committed();
+    frozen.onCommitted();
     assertThat(tools.run("dumpe2fs", "-h", copy.toString())).doesNotContain("needs_recovery");
     assertThat(tools.succeeds("e2fsck", "-fn", copy.toString())).isTrue();
   }
@@ -159,7 +159,7 @@ class GuestAgentIT {
     awaitWrites();
     assertThat(Files.readAllLines(tries)).hasSizeGreaterThan(2);
     assertThat(frozen.consistency()).isEqualTo(Consistency.COMPLETE);
-    frozen.abandoned();
+    frozen.onAbandoned();
     Files.delete(refuses);
   }
 
@@ -185,14 +185,14 @@ class GuestAgentIT {
                 disk)
             .inheritIO()
             .start();
-    for (int look = 0; !Files.exists(reached); look++) pause(look, "no backup begins");
+    for (int poll = 0; !Files.exists(reached); poll++) pause(poll, "no backup begins");
     server.destroyForcibly().waitFor();
     Files.delete(wait);
     Files.createFile(go);
     awaitWrites();
     FrozenDisk next = freeze();
     assertThat(next.consistency()).isEqualTo(Consistency.COMPLETE);
-    next.abandoned();
+    next.onAbandoned();
     assertThat(host.leftFiles()).isEmpty();
   }
 
@@ -213,18 +213,18 @@ class GuestAgentIT {
         "root");
     try {
       String uuid = host.virsh("domuuid", "linux");
-      var choice =
-          new MachineSettings.Choice(
+      var backupSelection =
+          new VmSettingsStore.BackupSelection(
               "linux",
               true,
               Set.of(),
               List.of(),
               Optional.of(scratch.toString()),
               Optional.ofNullable(limitMib).map(mib -> mib << 20));
-      new MachineSettings(server.resolve("machines"))
-          .update(all -> all.choices().put(uuid, choice));
-      String busy = new VmDisk(uuid, "vdb").path();
-      Devices devices = TestMachine.devices(host.path(), server);
+      new VmSettingsStore(server.resolve("machines"))
+          .update(all -> all.choices().put(uuid, backupSelection));
+      String busy = new VmDisk(uuid, "vdb").pseudoPath();
+      DeviceProvider devices = TestVm.devices(host.path(), server);
 
       host.virsh(
           "qemu-monitor-command",
@@ -240,11 +240,11 @@ class GuestAgentIT {
       assertThatThrownBy(() -> devices.freeze(busy, List.of(busy)))
           .isInstanceOf(CannotFreezeException.class)
           .hasMessageContaining(reason);
-      var shortage = new MachineSettings(server.resolve("machines")).get().shortages().get(uuid);
+      var shortage = new VmSettingsStore(server.resolve("machines")).get().shortages().get(uuid);
       assertThat(shortage.failures()).isOne();
       assertThat(shortage.neededBytes()).isBetween(256L * MIB, 1024L * MIB);
-      for (int look = 0; scratch.toFile().list().length > (isFilled ? 1 : 0); look++)
-        pause(look, "the scratch file stays");
+      for (int poll = 0; scratch.toFile().list().length > (isFilled ? 1 : 0); poll++)
+        pause(poll, "the scratch file stays");
     } finally {
       tools.run("umount", "--lazy", scratch.toString());
     }
@@ -254,18 +254,18 @@ class GuestAgentIT {
   private int inGuest(String command) throws IOException, InterruptedException {
     JsonNode started =
         agent("guest-exec", Map.of("path", "/bin/busybox", "arg", command.split(" ")));
-    for (int look = 0; ; look++) {
+    for (int poll = 0; ; poll++) {
       JsonNode status = agent("guest-exec-status", Map.of("pid", started.path("pid").asInt()));
       if (status.path("exited").asBoolean()) return status.path("exitcode").asInt(-1);
-      pause(look, "the guest does not finish");
+      pause(poll, "the guest does not finish");
     }
   }
 
   private JsonNode agent(String command, Map<String, ?> arguments)
       throws IOException, InterruptedException {
     String request =
-        Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
-    return Cbor.json()
+        Cbor.jsonMapper().writeValueAsString(Map.of("execute", command, "arguments", arguments));
+    return Cbor.jsonMapper()
         .readTree(host.virsh("qemu-agent-command", "linux", "--timeout", "60", request))
         .path("return");
   }
@@ -275,7 +275,7 @@ class GuestAgentIT {
     private Server() {}
 
     public static void main(String[] arguments) throws IOException {
-      TestMachine.devices(arguments[0], Path.of(arguments[1]))
+      TestVm.devices(arguments[0], Path.of(arguments[1]))
           .freeze(arguments[2], List.of(arguments[2]));
     }
   }

@@ -30,7 +30,7 @@ public final class PeerUri {
   private PeerUri() {}
 
   public static String of(Peer peer) {
-    return SCHEME + "://" + peer.group() + "/" + peer.role().word() + "/" + peer.name();
+    return SCHEME + "://" + peer.group() + "/" + peer.role().externalName() + "/" + peer.name();
   }
 
   /**
@@ -50,12 +50,12 @@ public final class PeerUri {
   }
 
   /** SHA-256 of the public key, in hex. Unchanged by certificate renewal (rule N4). */
-  public static String key(X509Certificate certificate) {
-    return key(certificate.getPublicKey());
+  public static String keyHash(X509Certificate certificate) {
+    return keyHash(certificate.getPublicKey());
   }
 
-  /** As {@link #key(X509Certificate)}, for a key without a certificate. */
-  public static String key(PublicKey key) {
+  /** As {@link #keyHash(X509Certificate)}, for a key without a certificate. */
+  public static String keyHash(PublicKey key) {
     try {
       return HexFormat.of()
           .formatHex(MessageDigest.getInstance("SHA-256").digest(key.getEncoded()));
@@ -91,7 +91,7 @@ public final class PeerUri {
   private static Peer peer(String group, String[] path) {
     Role role =
         Arrays.stream(Role.values())
-            .filter(known -> known.word().equals(path[1]))
+            .filter(known -> known.externalName().equals(path[1]))
             .findFirst()
             .orElseThrow(() -> new IllegalArgumentException("unknown role " + path[1]));
     return new Peer(group, path[2], role);

@@ -22,12 +22,12 @@ public final class Pem {
 
   private Pem() {}
 
-  public static byte[] of(X509Certificate certificate) {
-    return text(CERTIFICATE, Der.of(certificate));
+  public static byte[] encode(X509Certificate certificate) {
+    return text(CERTIFICATE, Der.encode(certificate));
   }
 
   /** PKCS#8. */
-  public static byte[] of(PrivateKey key) {
+  public static byte[] encode(PrivateKey key) {
     return text(PRIVATE_KEY, key.getEncoded());
   }
 
@@ -41,9 +41,9 @@ public final class Pem {
    * @param origin path of the file, for error messages
    * @throws IOException if there is no certificate in the text, or it cannot be read
    */
-  public static X509Certificate certificate(byte[] pem, String origin) throws IOException {
+  public static X509Certificate parseCertificate(byte[] pem, String origin) throws IOException {
     try {
-      return Der.certificate(body(CERTIFICATE, pem, origin));
+      return Der.parseCertificate(body(CERTIFICATE, pem, origin));
     } catch (CertificateException e) {
       throw new IOException(origin + " contains an unreadable certificate: " + e, e);
     }
@@ -55,7 +55,7 @@ public final class Pem {
    * @param origin path of the file, for error messages
    * @throws IOException if there is no such key in the text
    */
-  public static PrivateKey privateKey(byte[] pem, String origin) throws IOException {
+  public static PrivateKey parsePrivateKey(byte[] pem, String origin) throws IOException {
     PKCS8EncodedKeySpec spec = new PKCS8EncodedKeySpec(body(PRIVATE_KEY, pem, origin));
     for (String algorithm : new String[] {"EC", "Ed25519"}) {
       try {
@@ -83,7 +83,7 @@ public final class Pem {
   static final class Der {
     private Der() {}
 
-    static byte[] of(X509Certificate certificate) {
+    static byte[] encode(X509Certificate certificate) {
       try {
         return certificate.getEncoded();
       } catch (CertificateException e) {
@@ -91,7 +91,7 @@ public final class Pem {
       }
     }
 
-    static X509Certificate certificate(byte[] der) throws CertificateException {
+    static X509Certificate parseCertificate(byte[] der) throws CertificateException {
       return (X509Certificate)
           CertificateFactory.getInstance("X.509")
               .generateCertificate(new ByteArrayInputStream(der));

@@ -2,11 +2,11 @@ package io.backstay.authority;
 
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
-import io.backstay.model.MachineAccess;
 import io.backstay.model.PathPermission;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.SharedRetention;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VmReadPermission;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -16,7 +16,10 @@ import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
 
-/** Signs with a signing key of the group (rule K5); {@link Authority} verifies the signatures. */
+/**
+ * Signs with a signing key of the group (rule K5); {@link SignatureVerifier} verifies the
+ * signatures.
+ */
 public final class Signer {
   private final PrivateKey key;
   private final X509Certificate certificate;
@@ -31,43 +34,43 @@ public final class Signer {
    */
   public static Signer load(Path keyFile, Path certificateFile) throws IOException {
     return new Signer(
-        Pem.privateKey(Files.readAllBytes(keyFile), keyFile.toString()),
-        Pem.certificate(Files.readAllBytes(certificateFile), certificateFile.toString()));
+        Pem.parsePrivateKey(Files.readAllBytes(keyFile), keyFile.toString()),
+        Pem.parseCertificate(Files.readAllBytes(certificateFile), certificateFile.toString()));
   }
 
   /** Signs a record; used by the catalog (rule M3). */
-  public Signed sign(ProtectionRecord record) {
+  public SignedContent sign(VolumeRecord record) {
     return sign(Cbor.write(record));
   }
 
   /** Signs the grant for a step that destroys data; used by operators. */
-  public Signed sign(Grant grant) {
+  public SignedContent sign(Grant grant) {
     return sign(Cbor.write(grant));
   }
 
   /** Signs a retention policy; used by operators (rule T1). */
-  public Signed sign(SharedRetention retention) {
+  public SignedContent sign(SharedRetention retention) {
     return sign(Cbor.write(retention));
   }
 
   /** Signs the paths that a volume may use; used by operators (rule U2). */
-  public Signed sign(PathPermission permission) {
+  public SignedContent sign(PathPermission permission) {
     return sign(Cbor.write(permission));
   }
 
   /** Signs the permission to read virtual machines; used by operators (rule V12). */
-  public Signed sign(MachineAccess access) {
+  public SignedContent sign(VmReadPermission access) {
     return sign(Cbor.write(access));
   }
 
-  public Signed sign(byte[] content) {
+  public SignedContent sign(byte[] content) {
     try {
       Signature signature =
-          Signature.getInstance(Authority.signatureAlgorithm(certificate.getPublicKey()));
+          Signature.getInstance(SignatureVerifier.signatureAlgorithm(certificate.getPublicKey()));
       signature.initSign(key);
       signature.update(content);
-      return new Signed(
-          Bytes.of(content), Bytes.of(signature.sign()), Bytes.of(Pem.Der.of(certificate)));
+      return new SignedContent(
+          Bytes.of(content), Bytes.of(signature.sign()), Bytes.of(Pem.Der.encode(certificate)));
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(
           "the key does not match the certificate of " + certificate.getSubjectX500Principal(), e);

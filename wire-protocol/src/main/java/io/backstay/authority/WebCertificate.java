@@ -67,7 +67,7 @@ public record WebCertificate(List<X509Certificate> chain, PrivateKey key) {
   private static List<X509Certificate> chain(String file) throws IOException {
     List<X509Certificate> chain = new ArrayList<>();
     for (Matcher pem = CERTIFICATE.matcher(text(file)); pem.find(); )
-      chain.add(Pem.certificate(pem.group().getBytes(StandardCharsets.US_ASCII), file));
+      chain.add(Pem.parseCertificate(pem.group().getBytes(StandardCharsets.US_ASCII), file));
     if (chain.isEmpty()) throw new IOException(file + " contains no certificate in PEM format");
     if (!List.of("RSA", "EC").contains(chain.getFirst().getPublicKey().getAlgorithm()))
       throw new IOException(file + " certifies neither an RSA nor an EC key, as browsers require");
@@ -118,13 +118,13 @@ public record WebCertificate(List<X509Certificate> chain, PrivateKey key) {
     return out.toByteArray();
   }
 
-  public Instant end() {
+  public Instant expiry() {
     return chain.getFirst().getNotAfter().toInstant();
   }
 
   /** Omits the key. */
   @Override
   public String toString() {
-    return "%s, valid until %s".formatted(chain.getFirst().getSubjectX500Principal(), end());
+    return "%s, valid until %s".formatted(chain.getFirst().getSubjectX500Principal(), expiry());
   }
 }

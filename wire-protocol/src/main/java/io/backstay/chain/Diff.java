@@ -43,7 +43,7 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
   }
 
   /** A copy of this diff with a different value of {@code mergeable}. */
-  public Diff with(boolean newMergeable) {
+  public Diff withMergeable(boolean newMergeable) {
     return new Diff(from, to, newMergeable, compared, time);
   }
 

@@ -18,7 +18,7 @@ import java.util.List;
  */
 public final class DiffChain {
   /** Sorts applicable diffs, furthest end first. Ties go to the shortest, then the cleanest. */
-  public static final Comparator<Diff> PROGRESS =
+  public static final Comparator<Diff> FURTHEST_FIRST =
       Comparator.<Diff>comparingLong(diff -> diff.to().begin())
           .reversed()
           .thenComparing(Comparator.<Diff>comparingLong(diff -> diff.from().begin()).reversed())
@@ -56,10 +56,10 @@ public final class DiffChain {
     if (!isApplicable(snap, diff))
       throw new IllegalArgumentException(
           "%s cannot be applied to %s: %s".formatted(diff, snap, relation(snap, diff)));
-    return diff.isClean() ? behind(diff.to().begin(), snap.end()) : diff.to();
+    return diff.isClean() ? advanceTo(diff.to().begin(), snap.end()) : diff.to();
   }
 
-  private static Snap behind(long begin, long endBefore) {
+  private static Snap advanceTo(long begin, long endBefore) {
     return new Snap(begin, Math.max(begin, endBefore));
   }
 
@@ -90,7 +90,7 @@ public final class DiffChain {
       throw new IllegalArgumentException(
           "%s (%s) cannot be merged onto %s"
               .formatted(later, later.mergeable() ? "mergeable" : "not mergeable", earlier));
-    Snap to = later.isClean() ? behind(later.to().begin(), earlier.to().end()) : later.to();
+    Snap to = later.isClean() ? advanceTo(later.to().begin(), earlier.to().end()) : later.to();
     return new Diff(earlier.from(), to, earlier.mergeable(), later.compared(), later.time());
   }
 

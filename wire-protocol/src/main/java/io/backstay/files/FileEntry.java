@@ -25,7 +25,7 @@ public record FileEntry(
     LINK;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
@@ -41,7 +41,7 @@ public record FileEntry(
   }
 
   /** The same entry with another path. */
-  public FileEntry at(String otherPath) {
+  public FileEntry withPath(String otherPath) {
     return new FileEntry(otherPath, kind, sizeBytes, modified, link);
   }
 

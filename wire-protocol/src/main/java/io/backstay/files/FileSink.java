@@ -1,6 +1,6 @@
 package io.backstay.files;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -14,7 +14,7 @@ public interface FileSink {
    *     directory may come after its content, or not at all
    * @param mode the Unix permissions, 0 to 0777
    */
-  void begin(FileEntry entry, int mode) throws RefusedException, IOException, InterruptedException;
+  void begin(FileEntry entry, int mode) throws BackstayException, IOException, InterruptedException;
 
   /**
    * Begins a file that has several names. Its content follows each time, because not every sink can
@@ -23,17 +23,17 @@ public interface FileSink {
    * @param inode the same for all names of the file
    */
   default void beginHardLink(FileEntry entry, int mode, String inode)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     begin(entry, mode);
   }
 
   /** The buffer is valid only during the call. */
-  void bytes(ByteBuffer bytes) throws RefusedException, IOException, InterruptedException;
+  void write(ByteBuffer bytes) throws BackstayException, IOException, InterruptedException;
 
-  void zeroes(long lengthBytes) throws RefusedException, IOException, InterruptedException;
+  void writeZeroes(long lengthBytes) throws BackstayException, IOException, InterruptedException;
 
   /**
    * Everything so far is unreliable because of a damaged file. The copy starts again without it.
    */
-  void startOver() throws RefusedException, IOException, InterruptedException;
+  void restart() throws BackstayException, IOException, InterruptedException;
 }

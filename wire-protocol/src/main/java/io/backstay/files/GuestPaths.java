@@ -24,12 +24,12 @@ public final class GuestPaths {
   private GuestPaths() {}
 
   /** Accepts paths in the guest's notation: "/etc/fstab", "etc/", "\\Users\\anna". */
-  public static String normal(String path) {
+  public static String normalize(String path) {
     String normal =
         Stream.of(path.split(path.contains("/") ? "/" : "\\\\"))
             .filter(name -> !name.isEmpty() && !name.equals("."))
             .collect(Collectors.joining("/"));
-    if (!isNormal(normal))
+    if (!isNormalized(normal))
       throw new IllegalArgumentException(
           "'%s': the path must not contain '..', and is limited to %d characters"
               .formatted(path, CHARACTERS_MAX));
@@ -37,7 +37,7 @@ public final class GuestPaths {
   }
 
   /** Whether the path stays below the directory that it is resolved against. */
-  public static boolean isNormal(String path) {
+  public static boolean isNormalized(String path) {
     return path.isEmpty()
         || path.length() <= CHARACTERS_MAX
             && path.indexOf(0) < 0
@@ -45,7 +45,7 @@ public final class GuestPaths {
   }
 
   /** Tells the user that an entry was not copied because of its path. */
-  public static String skipped(String path) {
+  public static String skippedMessage(String path) {
     return "'%s' was skipped, with any others like it, because its path is too long or invalid"
         .formatted(
             path.length() > SHOWN_CHARACTERS ? path.substring(0, SHOWN_CHARACTERS) + "..." : path);

@@ -20,7 +20,7 @@ public record Partition(
   public static final String WHOLE_DISK = "0";
 
   /** How messages call it. */
-  public String words() {
+  public String description() {
     return name.equals(WHOLE_DISK) ? "the whole disk" : "partition " + name;
   }
 }

@@ -10,7 +10,8 @@ import java.util.Optional;
  *
  * @param node the catalog node on that host
  * @param generation increases with each move. Servers refuse workers of earlier generations
- * @param external the {@link #place} of the Temporal server, if the group does not run it itself
+ * @param external the {@link #externalTemporalId} of the Temporal server, if the group does not run
+ *     it itself
  */
 public record ActiveHost(
     String node,
@@ -18,12 +19,12 @@ public record ActiveHost(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> external) {
 
   public ActiveHost {
-    Names.require("server", node);
+    Names.requireValid("server", node);
     if (generation < 0) throw new IllegalArgumentException("negative generation: " + generation);
   }
 
   /** Identifies an external Temporal server. */
-  public static String place(String address, String namespace) {
+  public static String externalTemporalId(String address, String namespace) {
     return address + "/" + namespace;
   }
 

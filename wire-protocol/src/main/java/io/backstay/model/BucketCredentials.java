@@ -9,7 +9,7 @@ import java.util.Optional;
  * @param sessionToken present for temporary credentials
  */
 public record BucketCredentials(String accessKey, String secretKey, Optional<String> sessionToken) {
-  private static final String HIDDEN = "<hidden>";
+  private static final String REDACTED = "<hidden>";
 
   public BucketCredentials {
     if (accessKey.isBlank() || secretKey.isBlank())
@@ -17,13 +17,13 @@ public record BucketCredentials(String accessKey, String secretKey, Optional<Str
   }
 
   /** Removes the keys from a text. Some stores repeat the access key in their error messages. */
-  public String hiddenIn(String text) {
-    String withoutToken = sessionToken.map(token -> text.replace(token, HIDDEN)).orElse(text);
-    return withoutToken.replace(secretKey, HIDDEN).replace(accessKey, HIDDEN);
+  public String redact(String text) {
+    String withoutToken = sessionToken.map(token -> text.replace(token, REDACTED)).orElse(text);
+    return withoutToken.replace(secretKey, REDACTED).replace(accessKey, REDACTED);
   }
 
   @Override
   public String toString() {
-    return HIDDEN;
+    return REDACTED;
   }
 }

@@ -15,8 +15,9 @@ import java.util.Optional;
  * @param key the secret from which the encryption key and the objects' names are derived
  * @param lock the minimum time for which kept points stay locked; zero for no locks
  * @param archives the archives that use the bucket; empty for all, including future ones
- * @param history id of the group's {@link History} in which an operator allowed writing. A group
- *     that is restarted from a copy has another history, so it only reads the bucket (rule Q7)
+ * @param history id of the group's {@link GroupHistory} in which an operator allowed writing. A
+ *     group that is restarted from a copy has another history, so it only reads the bucket (rule
+ *     Q7)
  * @param before points of earlier histories are ignored if the store received them at this time or
  *     later, because an intruder may have forged them (rule Q9)
  * @param removed whether the group no longer uses the bucket. The key is kept, so that the bucket
@@ -37,7 +38,7 @@ public record BucketSettings(
   private static final Duration LOCK_MAX = Duration.ofDays(3660);
 
   public BucketSettings {
-    Names.require("bucket", name);
+    Names.requireValid("bucket", name);
     archives = List.copyOf(archives);
     if (lock.isNegative() || lock.compareTo(LOCK_MAX) > 0)
       throw new IllegalArgumentException(
@@ -51,7 +52,7 @@ public record BucketSettings(
   }
 
   /** A builder for a changed copy. */
-  public BucketSettingsBuilder copy() {
+  public BucketSettingsBuilder toBuilder() {
     return BucketSettingsBuilder.builder(this);
   }
 

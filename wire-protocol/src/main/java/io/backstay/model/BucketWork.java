@@ -6,7 +6,7 @@ import java.util.Optional;
  * Work that an archive does with a volume's copy in a bucket. The archive has the bucket's
  * credentials and key; the work names the bucket only.
  */
-public sealed interface BucketWork extends Work.OnBucket {
+public sealed interface BucketWork extends Work.ForBucket {
   String bucket();
 
   @Override
@@ -43,23 +43,24 @@ public sealed interface BucketWork extends Work.OnBucket {
   record DrillBucketPoint(String bucket, long gid) implements BucketWork {}
 
   /** Like {@link Work.Retain}, for the points that this archive has uploaded. */
-  record RetainInBucket(String bucket, Optional<Signed> shared) implements BucketWork {}
+  record RetainInBucket(String bucket, Optional<SignedContent> shared) implements BucketWork {}
 
   /** Like {@link Work.SetRetention}, for the points that this archive uploads. */
-  record SetBucketRetention(String bucket, Optional<RetentionPolicy> policy, Optional<Signed> grant)
+  record SetBucketRetention(
+      String bucket, Optional<RetentionPolicy> policy, Optional<SignedContent> grant)
       implements BucketWork {
     /** The target in the {@link Grant}. It names the bucket, so the grant covers no other copy. */
-    public String target() {
-      return bucket + ": " + new Work.SetRetention(policy, grant).target();
+    public String grantTarget() {
+      return bucket + ": " + new Work.SetRetention(policy, grant).grantTarget();
     }
 
     @Override
-    public boolean destroys() {
+    public boolean isDestructive() {
       return true;
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new SetBucketRetention(bucket, policy, given);
     }
   }

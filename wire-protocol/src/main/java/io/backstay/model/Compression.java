@@ -27,7 +27,7 @@ public record Compression(Type type, int level) {
     LZ4,
     ZSTD;
 
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
@@ -60,6 +60,6 @@ public record Compression(Type type, int level) {
   @Override
   @JsonValue
   public String toString() {
-    return level == 0 ? type.word() : type.word() + ":" + level;
+    return level == 0 ? type.externalName() : type.externalName() + ":" + level;
   }
 }

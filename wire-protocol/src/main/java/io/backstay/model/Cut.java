@@ -60,7 +60,7 @@ public record Cut(
   /**
    * @throws IllegalArgumentException if a snapshot cannot have this label
    */
-  public static void requireLabel(String label) {
+  public static void validateLabel(String label) {
     if (label.isBlank() || label.length() > LABEL_CHARACTERS_MAX)
       throw new IllegalArgumentException(
           "a label must have 1 to %d characters, not '%s'".formatted(LABEL_CHARACTERS_MAX, label));
@@ -71,18 +71,18 @@ public record Cut(
    * gids if its disk was replaced by an older copy (rule P3). Half of the number is derived from
    * the position and time; the other half is random.
    */
-  public long mark() {
+  public long fingerprint() {
     return random
-        .map(number -> placeAndTime() >>> 32 << 32 | Integer.toUnsignedLong(number))
-        .orElseGet(this::placeAndTime);
+        .map(number -> positionAndTimeHash() >>> 32 << 32 | Integer.toUnsignedLong(number))
+        .orElseGet(this::positionAndTimeHash);
   }
 
-  /** Whether the given value is this cut's {@link #mark}. */
-  public boolean hasMark(long mark) {
-    return mark == mark();
+  /** Whether the given value is this cut's {@link #fingerprint}. */
+  public boolean hasFingerprint(long fingerprint) {
+    return fingerprint == fingerprint();
   }
 
-  private long placeAndTime() {
+  private long positionAndTimeHash() {
     long mixed = mix(lsid * 0x9E3779B97F4A7C15L + time.getEpochSecond());
     return mix(mixed + time.getNano());
   }
@@ -93,17 +93,17 @@ public record Cut(
   }
 
   /** The cut's time with all clock corrections removed. It never decreases from cut to cut. */
-  public Instant steady() {
-    return steady(time);
+  public Instant toSteadyTime() {
+    return toSteadyTime(time);
   }
 
   /** Adjusts a wall-clock time by removing the clock corrections recorded in this cut. */
-  public Instant steady(Instant shown) {
-    return shown.minus(clockSet.orElse(Duration.ZERO));
+  public Instant toSteadyTime(Instant wallTime) {
+    return wallTime.minus(clockSet.orElse(Duration.ZERO));
   }
 
-  /** The reverse of {@link #steady(Instant)}. */
-  public Instant shown(Instant steady) {
+  /** The reverse of {@link #toSteadyTime(Instant)}. */
+  public Instant toWallTime(Instant steady) {
     return steady.plus(clockSet.orElse(Duration.ZERO));
   }
 

@@ -7,15 +7,15 @@ import java.util.Optional;
 
 /**
  * An operator's permission for one destructive step of one run (rules K5, U3). It is the content of
- * a {@link Signed}. The catalog keeps the grant until the run is over. The server that will destroy
- * data checks the grant once, commits its nonce together with the ledger entry, and does not check
- * the expiry again for that operation.
+ * a {@link SignedContent}. The catalog keeps the grant until the run is over. The server that will
+ * destroy data checks the grant once, commits its nonce together with the ledger entry, and does
+ * not check the expiry again for that operation.
  *
  * @param run original run id: no other run can use the grant
  * @param command the permitted work: "clear-volume", "restore" (overwriting), "delete-point",
  *     "apply", "merge"
- * @param born version of the volume's first record, so that the grant is not valid for a later
- *     volume with the same name; empty if no volume is destroyed
+ * @param createdVersion version of the volume's first record, so that the grant is not valid for a
+ *     later volume with the same name; empty if no volume is destroyed
  * @param target the data to be destroyed: NODE:/path; a gid in decimal (for an apply, the oldest
  *     point to keep); "FROM-TO" for a merge; "data" when clearing a volume also deletes its data;
  *     otherwise ""
@@ -26,7 +26,7 @@ public record Grant(
     String run,
     String command,
     String volume,
-    Optional<Long> born,
+    Optional<Long> createdVersion,
     String target,
     Optional<String> server,
     Instant expiry,
@@ -47,8 +47,8 @@ public record Grant(
     Objects.requireNonNull(group, "group");
     Objects.requireNonNull(run, "run");
     Objects.requireNonNull(command, "command");
-    Names.require("volume", volume);
-    Objects.requireNonNull(born, "born");
+    Names.requireValid("volume", volume);
+    Objects.requireNonNull(createdVersion, "createdVersion");
     Objects.requireNonNull(target, "target");
     Objects.requireNonNull(server, "server");
     Objects.requireNonNull(expiry, "expiry");

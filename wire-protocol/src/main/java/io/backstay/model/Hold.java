@@ -14,7 +14,7 @@ public record Hold(String operation, long gid, Instant expiry) {
   private static final String REPLICA = "replica/";
 
   /** Creates the hold for a retention lock. Such a hold cannot be released (rule T1). */
-  public static Hold lock(long gid, Instant expiry) {
+  public static Hold forRetentionLock(long gid, Instant expiry) {
     return new Hold(LOCK + gid, gid, expiry);
   }
 
@@ -24,29 +24,29 @@ public record Hold(String operation, long gid, Instant expiry) {
   }
 
   /** Whether the id has the form used for retention locks. */
-  public static boolean isForLock(String id) {
+  public static boolean isLockId(String id) {
     return id.startsWith(LOCK);
   }
 
   /** Id of the hold on the point from which the next replication to this archive starts. */
-  public static String forReplicaAt(String archive) {
+  public static String replicaHoldId(String archive) {
     return REPLICA + archive;
   }
 
   /** Id of the hold on an old point that was fetched from a bucket. */
-  public static String forFetched(long gid) {
+  public static String fetchHoldId(long gid) {
     return "fetch/" + gid;
   }
 
   @JsonIgnore
-  public boolean isForReplica() {
-    return isForReplica(operation);
+  public boolean isReplicaHoldId() {
+    return isReplicaHoldId(operation);
   }
 
   /**
-   * @param id as returned by {@link #forReplicaAt}
+   * @param id as returned by {@link #replicaHoldId}
    */
-  public static boolean isForReplica(String id) {
+  public static boolean isReplicaHoldId(String id) {
     return id.startsWith(REPLICA);
   }
 

@@ -16,16 +16,17 @@ public final class Names {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
 
   /** The name of a copy that an archive has quarantined, such as "vol0~3f2a9c01" (rule J4). */
-  private static final Pattern SET_ASIDE = Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
+  private static final Pattern QUARANTINED_NAME =
+      Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
 
-  /** Selects the volumes of a virtual machine; see {@link #matching}. */
-  public static final String MACHINE = "vm:";
+  /** Selects the volumes of a virtual machine; see {@link #selectorPattern}. */
+  public static final String VM = "vm:";
 
   /** The endings of a VM's volumes: its definition, or one of libvirt's names for disks. */
   private static final String TARGETS =
       "-(?:definition|(?:[vsh]d|xvd|ubd)[a-z]{1,3}|nvme\\d+n\\d+)";
 
-  private static final String ASIDE = "~";
+  private static final String QUARANTINE_SEPARATOR = "~";
 
   private static final int SHOWN_MAX = 10;
 
@@ -38,12 +39,14 @@ public final class Names {
    * @param what description for the message, such as "volume"
    * @throws IllegalArgumentException with a message that explains which names are valid
    */
-  public static String require(String what, String name) {
-    return name != null && SET_ASIDE.matcher(name).matches() ? name : requireNew(what, name);
+  public static String requireValid(String what, String name) {
+    return name != null && QUARANTINED_NAME.matcher(name).matches()
+        ? name
+        : requireValidNew(what, name);
   }
 
-  /** Like {@link #require}, but does not accept the name of a quarantined copy. */
-  public static String requireNew(String what, String name) {
+  /** Like {@link #requireValid}, but does not accept the name of a quarantined copy. */
+  public static String requireValidNew(String what, String name) {
     if (name == null || !NAME.matcher(name).matches()) {
       throw new IllegalArgumentException(
           "'%s' is not a valid %s name: use 1 to 63 letters, digits, '_' or '-', starting with a letter or digit"
@@ -53,13 +56,13 @@ public final class Names {
   }
 
   /** The original volume name of a quarantined copy. Any other name is returned unchanged. */
-  public static String volumeOf(String name) {
-    int end = name.indexOf(ASIDE);
+  public static String originalVolume(String name) {
+    int end = name.indexOf(QUARANTINE_SEPARATOR);
     return end < 0 ? name : name.substring(0, end);
   }
 
-  public static boolean isSetAside(String name) {
-    return name.contains(ASIDE);
+  public static boolean isQuarantined(String name) {
+    return name.contains(QUARANTINE_SEPARATOR);
   }
 
   /**
@@ -68,7 +71,7 @@ public final class Names {
    * @param wanted names, separated by commas; {@code *} matches any characters, and {@code vm:web}
    *     matches the volumes of one virtual machine, including those of disks attached later
    */
-  public static Pattern matching(String wanted) {
+  public static Pattern selectorPattern(String wanted) {
     return Pattern.compile(
         Pattern.compile(",")
             .splitAsStream(wanted)
@@ -77,29 +80,29 @@ public final class Names {
   }
 
   private static String expression(String name) {
-    if (name.startsWith(MACHINE)) return expression(name.substring(MACHINE.length())) + TARGETS;
+    if (name.startsWith(VM)) return expression(name.substring(VM.length())) + TARGETS;
     return Pattern.quote(name).replace("*", "\\E.*\\Q");
   }
 
   /** Whether {@code vm:NAME} selects the volume of a disk with this target. */
-  public static boolean isTarget(String target) {
+  public static boolean isVmDiskTarget(String target) {
     return ("-" + target).matches(TARGETS);
   }
 
   /** Whether the selection may match more than one volume. */
-  public static boolean isSeveral(String wanted) {
-    return wanted.contains("*") || wanted.contains(",") || wanted.startsWith(MACHINE);
+  public static boolean canMatchMany(String wanted) {
+    return wanted.contains("*") || wanted.contains(",") || wanted.startsWith(VM);
   }
 
   /** The literal names (no {@code *}) in the selection that match no volume, such as typos. */
-  public static List<String> missing(String wanted, Collection<String> volumes) {
+  public static List<String> unmatched(String wanted, Collection<String> volumes) {
     return Pattern.compile(",")
         .splitAsStream(wanted)
         .map(String::strip)
         .filter(name -> !name.isEmpty() && !name.contains("*") && !volumes.contains(name))
         .filter(name ->
-            !name.startsWith(MACHINE)
-                || volumes.stream().noneMatch(matching(name).asMatchPredicate()))
+            !name.startsWith(VM)
+                || volumes.stream().noneMatch(selectorPattern(name).asMatchPredicate()))
         .distinct()
         .toList();
   }
@@ -110,7 +113,7 @@ public final class Names {
    *
    * @param charactersMax must be greater than 9
    */
-  public static String shortened(String name, int charactersMax) {
+  public static String shorten(String name, int charactersMax) {
     if (name.length() <= charactersMax) return name;
     CRC32C sum = new CRC32C();
     sum.update(name.getBytes(StandardCharsets.UTF_8));
@@ -118,7 +121,7 @@ public final class Names {
   }
 
   /** The first few names for a message, such as "a, b, c and 480 more". */
-  public static String some(List<String> names) {
+  public static String summarize(List<String> names) {
     if (names.size() <= SHOWN_MAX) return String.join(", ", names);
     return "%s and %d more"
         .formatted(String.join(", ", names.subList(0, SHOWN_MAX)), names.size() - SHOWN_MAX);

@@ -40,7 +40,7 @@ public record NodeList(
    */
   public record Node(String name, boolean spare, String signingKey, String temporalKey) {
     public Node {
-      Names.require("server", name);
+      Names.requireValid("server", name);
       Objects.requireNonNull(signingKey, "signingKey");
       Objects.requireNonNull(temporalKey, "temporalKey");
     }
@@ -51,7 +51,7 @@ public record NodeList(
   }
 
   public NodeList {
-    Names.require("group", group);
+    Names.requireValid("group", group);
     nodes = nodes.stream().sorted(Comparator.comparing(Node::name)).toList();
     retired = List.copyOf(retired);
     if (voters != 1 && voters != VOTERS || nodes.size() < voters || nodes.size() > NODES_MAX)
@@ -99,7 +99,7 @@ public record NodeList(
   }
 
   /** The next list. Nodes and keys that it drops are retired. */
-  public NodeList next(int newVoters, String newAuthority, List<Node> newNodes) {
+  public NodeList nextVersion(int newVoters, String newAuthority, List<Node> newNodes) {
     Set<String> kept = keys(newNodes);
     List<Node> gone = new ArrayList<>(retired);
     nodes.stream().filter(node -> !kept.containsAll(keys(List.of(node)))).forEach(gone::add);
@@ -107,18 +107,18 @@ public record NodeList(
   }
 
   /** The next list, in which this node is added or replaces the node with its name. */
-  public NodeList with(Node node) {
+  public NodeList withNode(Node node) {
     Stream<Node> others = nodes.stream().filter(one -> !one.name().equals(node.name()));
-    return next(voters, authority, Stream.concat(others, Stream.of(node)).toList());
+    return nextVersion(voters, authority, Stream.concat(others, Stream.of(node)).toList());
   }
 
   /**
    * The list for a new history with one node (rule C15). Its version also supersedes lists that the
    * lost nodes issued after this one.
    */
-  public NodeList recovered(Node only) {
-    NodeList next = next(1, only.name(), List.of(only));
+  public NodeList forRecovery(Node only) {
+    NodeList next = nextVersion(1, only.name(), List.of(only));
     return new NodeList(
-        group, version + History.ABOVE_PARENT, 1, only.name(), next.nodes, next.retired);
+        group, version + GroupHistory.ABOVE_PARENT, 1, only.name(), next.nodes, next.retired);
   }
 }

@@ -22,7 +22,7 @@ public record OpenRun(
     String type,
     Bytes input,
     Instant started,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<KeptPlan> plan,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SavedPlan> plan,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> schedule,
     boolean cancelled) {
 
@@ -37,8 +37,8 @@ public record OpenRun(
   /**
    * @param type simple name of the plan's record
    */
-  public record KeptPlan(String type, String json) {
-    public KeptPlan {
+  public record SavedPlan(String type, String json) {
+    public SavedPlan {
       Objects.requireNonNull(type, "type");
       Objects.requireNonNull(json, "json");
     }
@@ -53,7 +53,7 @@ public record OpenRun(
   }
 
   /** This run with another plan and cancellation flag. */
-  public OpenRun with(Optional<KeptPlan> newPlan, boolean isCancelled) {
+  public OpenRun withState(Optional<SavedPlan> newPlan, boolean isCancelled) {
     return new OpenRun(
         workflowId, originalRunId, type, input, started, newPlan, schedule, isCancelled);
   }

@@ -3,7 +3,10 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** Kinds of volume operations, such as a full backup: the rows and columns of {@link Exclusion}. */
+/**
+ * Kinds of volume operations, such as a full backup: the rows and columns of {@link
+ * ConcurrencyRules}.
+ */
 public enum OperationKind {
   ADD_VOLUME,
   CLEAR_VOLUME,
@@ -44,7 +47,7 @@ public enum OperationKind {
    * Whether the operation always destroys data, and therefore needs a grant (rule K5) and a check
    * with the catalog (rule K11).
    */
-  public boolean destroys() {
+  public boolean isDestructive() {
     return switch (this) {
       case CLEAR_VOLUME, RESTORE_SOURCE, DELETE_POINT, APPLY, MERGE -> true;
       default -> false;
@@ -69,7 +72,7 @@ public enum OperationKind {
   }
 
   @JsonValue
-  public String word() {
+  public String externalName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 }

@@ -19,8 +19,8 @@ import java.util.Optional;
  * @param lastProgress time when {@code bytesDone} last increased
  * @param waiting present while the operation makes no progress
  * @param result present if DONE
- * @param refusal present if REFUSED
- * @param asker the run that most recently started the operation
+ * @param error present if REFUSED
+ * @param requester the run that most recently started the operation
  * @param obstacle present while retries cannot succeed without manual intervention
  */
 public record OperationReport(
@@ -36,18 +36,18 @@ public record OperationReport(
     long bytesResent,
     Instant started,
     Instant lastProgress,
-    Optional<Waiting> waiting,
+    Optional<WaitReason> waiting,
     Optional<WorkResult> result,
-    Optional<Refusal> refusal,
-    RequestingRun asker,
-    @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Obstacle> obstacle) {
+    Optional<ErrorInfo> error,
+    RequestingRun requester,
+    @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<AttemptFailure> obstacle) {
 
   /**
    * @param server the server that refused: the receiving archive, or else the operation's own
    *     server
-   * @param refusal the last attempt's refusal
+   * @param error the last attempt's refusal
    */
-  public record Obstacle(String server, Refusal refusal) {}
+  public record AttemptFailure(String server, ErrorInfo error) {}
 
   /** The state of a ledger entry. Only RUNNING is transient. */
   public enum State {
@@ -64,31 +64,31 @@ public record OperationReport(
   public OperationReport {
     Objects.requireNonNull(operation, "operation");
     Objects.requireNonNull(kind, "kind");
-    Names.require("volume", volume);
+    Names.requireValid("volume", volume);
     Objects.requireNonNull(server, "server");
     Objects.requireNonNull(state, "state");
     Objects.requireNonNull(step, "step");
     Objects.requireNonNull(started, "started");
     Objects.requireNonNull(lastProgress, "lastProgress");
-    Objects.requireNonNull(asker, "asker");
+    Objects.requireNonNull(requester, "requester");
     if ((state == State.DONE) != result.isPresent()) {
       throw new IllegalArgumentException(
           operation + " is " + state + " but its result is " + result);
     }
-    if ((state == State.REFUSED) != refusal.isPresent()) {
+    if ((state == State.REFUSED) != error.isPresent()) {
       throw new IllegalArgumentException(
-          operation + " is " + state + " but its refusal is " + refusal);
+          operation + " is " + state + " but its refusal is " + error);
     }
   }
 
   /** Whether the entry can still change without a new command. */
   @JsonIgnore
-  public boolean running() {
+  public boolean isRunning() {
     return state == State.RUNNING;
   }
 
   /** Whether this is a verification or a drill that found the archive's own data intact. */
-  public boolean proves() {
+  public boolean isSuccessfulVerification() {
     if (kind == OperationKind.BUCKET) return false;
     return switch (result.orElse(null)) {
       case WorkResult.Verified _, WorkResult.Drilled _ -> true;

@@ -23,20 +23,20 @@ public record OperatorList(
     SortedMap<String, List<String>> operators,
     SortedSet<String> removed) {
   public OperatorList {
-    Names.require("group", group);
-    operators.keySet().forEach(name -> Names.require("operator", name));
+    Names.requireValid("group", group);
+    operators.keySet().forEach(name -> Names.requireValid("operator", name));
     operators = Collections.unmodifiableSortedMap(new TreeMap<>(operators));
     removed = Collections.unmodifiableSortedSet(new TreeSet<>(removed));
   }
 
   /** The next list, with this operator added. Any previous keys under the same name are removed. */
-  public OperatorList with(String name, List<String> keys) {
-    SortedMap<String, List<String>> next = new TreeMap<>(without(name).operators());
+  public OperatorList withOperator(String name, List<String> keys) {
+    SortedMap<String, List<String>> next = new TreeMap<>(withoutOperator(name).operators());
     next.put(name, List.copyOf(keys));
-    return new OperatorList(group, version + 1, next, without(name).removed());
+    return new OperatorList(group, version + 1, next, withoutOperator(name).removed());
   }
 
-  public OperatorList without(String name) {
+  public OperatorList withoutOperator(String name) {
     SortedMap<String, List<String>> next = new TreeMap<>(operators);
     SortedSet<String> gone = new TreeSet<>(removed);
     gone.addAll(operators.getOrDefault(name, List.of()));
@@ -44,7 +44,7 @@ public record OperatorList(
     return new OperatorList(group, version + 1, next, gone);
   }
 
-  public boolean has(String name) {
+  public boolean contains(String name) {
     return operators.containsKey(name);
   }
 

@@ -25,16 +25,16 @@ public record PathPermission(
 
   public PathPermission {
     Objects.requireNonNull(group, "group");
-    Names.require("volume", volume);
+    Names.requireValid("volume", volume);
     paths = List.copyOf(paths);
   }
 
-  public boolean covers(String ofVolume, String node, String path) {
-    return volume.equals(ofVolume) && paths.contains(place(node, path));
+  public boolean covers(String ofVolume, String host, String path) {
+    return volume.equals(ofVolume) && paths.contains(hostPath(host, path));
   }
 
   /** Formats a path as NODE:/absolute/path. */
-  public static String place(String node, String path) {
-    return node + ":" + path;
+  public static String hostPath(String host, String path) {
+    return host + ":" + path;
   }
 }

@@ -20,7 +20,8 @@ import java.util.Optional;
  * @param explicit whether a user requested the point; a merge never removes such a point
  * @param quietUntil end of the period without writes that began at {@code time} (rule M4); empty if
  *     unknown
- * @param doubt range of possible times, if the clock was corrected around {@code time} (rule M4)
+ * @param timeRange range of possible times, if the clock was corrected around {@code time} (rule
+ *     M4)
  * @param lockedUntil nothing can remove the point before this time (rule T1); set only in point
  *     listings
  */
@@ -32,14 +33,14 @@ public record Point(
     boolean clean,
     long sizeBytes,
     long storedBytes,
-    Proof proof,
+    ConsistencyProof proof,
     boolean explicit,
     Optional<Instant> quietUntil,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Doubt> doubt,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<TimeRange> timeRange,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lockedUntil) {
   /** The range of possible times, both ends included. */
-  public record Doubt(Instant earliest, Instant latest) {
-    public Doubt {
+  public record TimeRange(Instant earliest, Instant latest) {
+    public TimeRange {
       if (latest.isBefore(earliest))
         throw new IllegalArgumentException("from %s to %s".formatted(earliest, latest));
     }
@@ -53,7 +54,7 @@ public record Point(
       boolean clean,
       long sizeBytes,
       long storedBytes,
-      Proof proof,
+      ConsistencyProof proof,
       boolean explicit,
       Optional<Instant> quietUntil) {
     this(
@@ -78,12 +79,12 @@ public record Point(
       boolean clean,
       long sizeBytes,
       long storedBytes,
-      Proof proof) {
+      ConsistencyProof proof) {
     this(gid, time, label, clean, sizeBytes, storedBytes, proof, true, Optional.empty());
   }
 
   /** Evidence that nobody wrote to the source while it was read (rule L10). */
-  public enum Proof {
+  public enum ConsistencyProof {
     /** The source was read from a frozen copy, or the image was corrected from the log. */
     FROZEN,
     /** The change stamps show that nothing was written meanwhile. */
@@ -96,7 +97,7 @@ public record Point(
     CRASH_CONSISTENT;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
@@ -113,26 +114,26 @@ public record Point(
   }
 
   /** A copy of this point with different evidence about its time. */
-  public Point with(Optional<Instant> newQuietUntil, Optional<Doubt> newDoubt) {
-    return PointBuilder.builder(this).quietUntil(newQuietUntil).doubt(newDoubt).build();
+  public Point withTimeBounds(Optional<Instant> newQuietUntil, Optional<TimeRange> newTimeRange) {
+    return PointBuilder.builder(this).quietUntil(newQuietUntil).timeRange(newTimeRange).build();
   }
 
   /** The earliest time at which the volume may have had this state. */
-  public Instant earliest() {
-    return doubt.map(Doubt::earliest).orElse(time);
+  public Instant earliestTime() {
+    return timeRange.map(TimeRange::earliest).orElse(time);
   }
 
   /** The time by which the volume had certainly reached this state. */
-  public Instant latest() {
-    return doubt.map(Doubt::latest).orElse(time);
+  public Instant latestTime() {
+    return timeRange.map(TimeRange::latest).orElse(time);
   }
 
   /**
    * Whether the volume had exactly these bytes at the given time (rule M4). Always false if the
    * point's time is in doubt, because it is not known how long the clock was wrong.
    */
-  public boolean isSurelyAt(Instant then) {
-    return doubt.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());
+  public boolean isExactAt(Instant then) {
+    return timeRange.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());
   }
 
   /** The time until which the volume is known to have stayed in this state. */

@@ -17,7 +17,7 @@ public final class PoolNames {
    *
    * @throws IllegalArgumentException if the path is not absolute
    */
-  public static String disk(String path) {
+  public static String normalizeDisk(String path) {
     if (!isPlain(path) || !path.startsWith("/"))
       throw new IllegalArgumentException(
           "'%s' is not a valid disk: give the absolute path of its mount point on the archive's host"
@@ -31,12 +31,12 @@ public final class PoolNames {
    *
    * @throws IllegalArgumentException if the name is not of this form
    */
-  public static String object(String name) {
+  public static String normalizeObject(String name) {
     if (!isPlain(name) || name.startsWith("/"))
       throw new IllegalArgumentException(
           "'%s' is not a valid object: give a volume, or one of its files such as vol0/image-1.raw"
               .formatted(name));
-    Names.require("volume", volumeOf(name));
+    Names.requireValid("volume", volumeOf(name));
     return String.join("/", parts(name));
   }
 
@@ -50,7 +50,7 @@ public final class PoolNames {
   }
 
   /** The inverse of {@link #pathOf}. */
-  public static String objectAt(String path) {
+  public static String objectOf(String path) {
     return path.startsWith(VOLUMES) ? path.substring(VOLUMES.length()) : path;
   }
 

@@ -9,7 +9,7 @@ import java.util.Optional;
  * Work on an archive's pool of disks. It belongs to no volume, so the commands that start and watch
  * it carry the archive's name in place of a volume's.
  */
-public sealed interface PoolWork extends Work.OnPool {
+public sealed interface PoolWork extends Work.ForPool {
   /** The last part of the id of every operation on a pool. */
   String STEP = "pool";
 
@@ -19,13 +19,13 @@ public sealed interface PoolWork extends Work.OnPool {
   }
 
   /** What happens to a disk. */
-  enum Change {
+  enum DiskAction {
     ADD,
     FAIL,
     DRAIN;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
@@ -39,25 +39,29 @@ public sealed interface PoolWork extends Work.OnPool {
    * @param healthy whether a disk may be given up although it works
    */
   record ChangeDisk(
-      Change change, String path, boolean acceptLoss, boolean healthy, Optional<Signed> grant)
+      DiskAction change,
+      String path,
+      boolean acceptLoss,
+      boolean healthy,
+      Optional<SignedContent> grant)
       implements PoolWork {
     public ChangeDisk {
       Objects.requireNonNull(change, "change");
-      path = PoolNames.disk(path);
+      path = PoolNames.normalizeDisk(path);
     }
 
     /** The {@link Grant#command} that permits this work; its target is the path. */
-    public String command() {
-      return "disk-" + change.word() + (acceptLoss ? "-accepting-loss" : "");
+    public String grantCommand() {
+      return "disk-" + change.externalName() + (acceptLoss ? "-accepting-loss" : "");
     }
 
     @Override
-    public boolean destroys() {
+    public boolean isDestructive() {
       return true;
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new ChangeDisk(change, path, acceptLoss, healthy, given);
     }
   }
@@ -65,12 +69,12 @@ public sealed interface PoolWork extends Work.OnPool {
   /**
    * Reads every shard of some files. Results in {@link WorkResult.ObjectsChecked}.
    *
-   * @param object see {@link PoolNames#object}
+   * @param object see {@link PoolNames#normalizeObject}
    * @param repair whether to rewrite what is damaged or missing
    */
   record CheckObjects(String object, boolean repair) implements PoolWork {
     public CheckObjects {
-      object = PoolNames.object(object);
+      object = PoolNames.normalizeObject(object);
     }
   }
 }

@@ -21,7 +21,7 @@ public record RemovalDecision(
   }
 
   /** Whether the point is kept. */
-  public boolean stays() {
+  public boolean isRetained() {
     return !reasons.isEmpty();
   }
 }

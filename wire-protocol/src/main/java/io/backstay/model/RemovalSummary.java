@@ -19,8 +19,8 @@ import java.util.Optional;
 public record RemovalSummary(
     long kept,
     long removed,
-    Optional<Mark> firstRemoved,
-    Optional<Mark> lastRemoved,
+    Optional<PointId> firstRemoved,
+    Optional<PointId> lastRemoved,
     List<Row> rows,
     Optional<Long> nextGid) {
   public static final int ROWS_MAX = 500;
@@ -28,9 +28,9 @@ public record RemovalSummary(
   public static final RemovalSummary NONE = of(List.of(), 0);
 
   /** Identifies a point. */
-  public record Mark(long gid, Instant time) {
-    private static Mark of(RemovalDecision decision) {
-      return new Mark(decision.gid(), decision.time());
+  public record PointId(long gid, Instant time) {
+    private static PointId of(RemovalDecision decision) {
+      return new PointId(decision.gid(), decision.time());
     }
   }
 
@@ -40,12 +40,12 @@ public record RemovalSummary(
    * @param reasons why the points are kept; empty if they are removed
    */
   public record Row(
-      Mark first, Mark last, long points, Optional<String> label, List<String> reasons) {
+      PointId first, PointId last, long points, Optional<String> label, List<String> reasons) {
     public Row {
       reasons = List.copyOf(reasons);
     }
 
-    public boolean stays() {
+    public boolean isRetained() {
       return !reasons.isEmpty();
     }
 
@@ -54,16 +54,16 @@ public record RemovalSummary(
     }
 
     private static Row of(RemovalDecision decision) {
-      Mark mark = Mark.of(decision);
-      return new Row(mark, mark, 1, decision.label(), decision.reasons());
+      PointId pointId = PointId.of(decision);
+      return new Row(pointId, pointId, 1, decision.label(), decision.reasons());
     }
 
-    private boolean continuesWith(RemovalDecision next) {
+    private boolean canAppend(RemovalDecision next) {
       return label.isEmpty() && next.label().isEmpty() && reasons.equals(next.reasons());
     }
 
-    private Row with(RemovalDecision next) {
-      return new Row(first, Mark.of(next), points + 1, label, reasons);
+    private Row append(RemovalDecision next) {
+      return new Row(first, PointId.of(next), points + 1, label, reasons);
     }
   }
 
@@ -80,19 +80,19 @@ public record RemovalSummary(
   public static RemovalSummary of(Iterable<RemovalDecision> decisions, long fromGid) {
     long kept = 0;
     long removed = 0;
-    Optional<Mark> firstRemoved = Optional.empty();
-    Optional<Mark> lastRemoved = Optional.empty();
+    Optional<PointId> firstRemoved = Optional.empty();
+    Optional<PointId> lastRemoved = Optional.empty();
     List<Row> rows = new ArrayList<>();
     Optional<Long> nextGid = Optional.empty();
     for (RemovalDecision decision : decisions) {
-      if (decision.stays()) kept++;
+      if (decision.isRetained()) kept++;
       else {
-        lastRemoved = Optional.of(Mark.of(decision));
+        lastRemoved = Optional.of(PointId.of(decision));
         if (removed++ == 0) firstRemoved = lastRemoved;
       }
       if (decision.gid() < fromGid || nextGid.isPresent()) continue;
-      if (!rows.isEmpty() && rows.getLast().continuesWith(decision))
-        rows.add(rows.removeLast().with(decision));
+      if (!rows.isEmpty() && rows.getLast().canAppend(decision))
+        rows.add(rows.removeLast().append(decision));
       else if (rows.size() < ROWS_MAX) rows.add(Row.of(decision));
       else nextGid = Optional.of(decision.gid());
     }

@@ -9,7 +9,7 @@ import java.util.Objects;
  * @param runId id of this run; it changes when the run is reset in Temporal (rule K3)
  */
 public record RequestingRun(String workflowId, String runId) {
-  public static final RequestingRun NOBODY = new RequestingRun("", "");
+  public static final RequestingRun NONE = new RequestingRun("", "");
 
   public RequestingRun {
     Objects.requireNonNull(workflowId, "workflowId");

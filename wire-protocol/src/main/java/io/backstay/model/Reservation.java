@@ -23,7 +23,7 @@ public record Reservation(
     long epoch,
     Instant since) {
   public Reservation {
-    Names.require("volume", volume);
+    Names.requireValid("volume", volume);
     Objects.requireNonNull(operation, "operation");
     Objects.requireNonNull(workflowId, "workflowId");
     Objects.requireNonNull(originalRunId, "originalRunId");

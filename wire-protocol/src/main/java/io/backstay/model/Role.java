@@ -18,7 +18,7 @@ public enum Role {
   CLIENT;
 
   @JsonValue
-  public String word() {
+  public String externalName() {
     return name().toLowerCase(Locale.ROOT);
   }
 

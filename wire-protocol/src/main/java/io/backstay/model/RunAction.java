@@ -3,7 +3,10 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** The runs that a {@link Pass} can start (rule W11). None of them deletes or overwrites data. */
+/**
+ * The runs that a {@link AccessToken} can start (rule W11). None of them deletes or overwrites
+ * data.
+ */
 public enum RunAction {
   BACKUP,
   /** Without a label. */
@@ -15,7 +18,7 @@ public enum RunAction {
   RESTORE;
 
   @JsonValue
-  public String word() {
+  public String externalName() {
     return name().toLowerCase(Locale.ROOT);
   }
 }

@@ -21,7 +21,8 @@ import java.util.Optional;
  * @param since when the schedule was added or last resumed; runs that were due earlier do not count
  *     as missed
  * @param policy name of the policy that owns the schedule; empty if there is none
- * @param atOnce number of volumes that each server works on at the same time; empty for the default
+ * @param concurrency number of volumes that each server works on at the same time; empty for the
+ *     default
  * @param repairAfter how long an archive must be down before the volumes get a new copy elsewhere
  *     (rule Q12); empty if they get none
  */
@@ -31,20 +32,20 @@ public record ScheduleRecord(
     String volumes,
     String run,
     Map<String, Object> with,
-    When when,
+    Recurrence when,
     boolean paused,
     Instant since,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> policy,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> atOnce,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> concurrency,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Duration> repairAfter) {
 
   /** The times at which a schedule starts its runs. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
   @JsonSubTypes({
-    @JsonSubTypes.Type(value = When.Every.class, name = "every"),
-    @JsonSubTypes.Type(value = When.Daily.class, name = "daily")
+    @JsonSubTypes.Type(value = Recurrence.Every.class, name = "every"),
+    @JsonSubTypes.Type(value = Recurrence.Daily.class, name = "daily")
   })
-  public sealed interface When {
+  public sealed interface Recurrence {
     /** Time between two runs. */
     Duration interval();
 
@@ -52,7 +53,7 @@ public record ScheduleRecord(
     Optional<DailyWindow> window();
 
     /** At fixed intervals, aligned to the start of an hour or day. */
-    record Every(Duration interval, Optional<DailyWindow> window) implements When {
+    record Every(Duration interval, Optional<DailyWindow> window) implements Recurrence {
       public Every {
         if (window.isPresent() && interval.compareTo(window.get().length()) > 0)
           throw new IllegalArgumentException(
@@ -66,7 +67,7 @@ public record ScheduleRecord(
     }
 
     /** Every day at the same time. */
-    record Daily(LocalTime at, ZoneId zone, Optional<DailyWindow> window) implements When {
+    record Daily(LocalTime at, ZoneId zone, Optional<DailyWindow> window) implements Recurrence {
       public Daily {
         if (window.isPresent() && !window.get().contains(at))
           throw new IllegalArgumentException(
@@ -85,7 +86,7 @@ public record ScheduleRecord(
   }
 
   public ScheduleRecord {
-    Names.require("schedule", name);
+    Names.requireValid("schedule", name);
     Objects.requireNonNull(volumes, "volumes");
     Objects.requireNonNull(run, "run");
     with = with == null ? Map.of() : Map.copyOf(with);
@@ -100,7 +101,7 @@ public record ScheduleRecord(
       String volumes,
       String run,
       Map<String, Object> with,
-      When when,
+      Recurrence recurrence,
       boolean paused,
       Instant since,
       Optional<String> policy) {
@@ -110,7 +111,7 @@ public record ScheduleRecord(
         volumes,
         run,
         with,
-        when,
+        recurrence,
         paused,
         since,
         policy,
@@ -125,25 +126,35 @@ public record ScheduleRecord(
       String volumes,
       String run,
       Map<String, Object> with,
-      When when,
+      Recurrence recurrence,
       boolean paused,
       Instant since) {
-    this(name, version, volumes, run, with, when, paused, since, Optional.empty());
+    this(name, version, volumes, run, with, recurrence, paused, since, Optional.empty());
   }
 
   public ScheduleRecord withVersion(long newVersion) {
     return new ScheduleRecord(
-        name, newVersion, volumes, run, with, when, paused, since, policy, atOnce, repairAfter);
+        name,
+        newVersion,
+        volumes,
+        run,
+        with,
+        when,
+        paused,
+        since,
+        policy,
+        concurrency,
+        repairAfter);
   }
 
-  public ScheduleRecord withAtOnce(Optional<Integer> number) {
+  public ScheduleRecord withConcurrency(Optional<Integer> number) {
     return new ScheduleRecord(
         name, version, volumes, run, with, when, paused, since, policy, number, repairAfter);
   }
 
   public ScheduleRecord withRepairAfter(Optional<Duration> delay) {
     return new ScheduleRecord(
-        name, version, volumes, run, with, when, paused, since, policy, atOnce, delay);
+        name, version, volumes, run, with, when, paused, since, policy, concurrency, delay);
   }
 
   /** A copy of this schedule, paused or resumed at the given time. */
@@ -158,7 +169,7 @@ public record ScheduleRecord(
         nowPaused,
         nowPaused ? since : now,
         policy,
-        atOnce,
+        concurrency,
         repairAfter);
   }
 }

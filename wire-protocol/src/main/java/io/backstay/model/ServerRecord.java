@@ -25,34 +25,34 @@ import java.util.stream.Collectors;
 public record ServerRecord(
     String name,
     Role role,
-    String node,
+    String host,
     String address,
     String metricsAddress,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) SortedMap<String, String> labels,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> key,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> protocol) {
   /** Reserved label name. Its value is always the server's host. */
-  public static final String NODE = "node";
+  public static final String HOST_LABEL = "host";
 
   private static final int LABELS_MAX = 16;
 
   public ServerRecord {
-    Names.require("server", name);
+    Names.requireValid("server", name);
     Objects.requireNonNull(role, "role");
-    Names.require("node", node);
+    Names.requireValid("host", host);
     Objects.requireNonNull(address, "address");
     metricsAddress = Objects.requireNonNullElse(metricsAddress, "");
-    labels = checked(labels == null ? Map.of() : labels);
+    labels = validateLabels(labels == null ? Map.of() : labels);
     Objects.requireNonNull(key, "key");
     Objects.requireNonNull(protocol, "protocol");
   }
 
   /** Creates a record without labels or a key. */
-  public ServerRecord(String name, Role role, String node, String address, String metricsAddress) {
+  public ServerRecord(String name, Role role, String host, String address, String metricsAddress) {
     this(
         name,
         role,
-        node,
+        host,
         address,
         metricsAddress,
         new TreeMap<>(),
@@ -63,28 +63,28 @@ public record ServerRecord(
   /** A copy of this record with the given group protocol version. */
   public ServerRecord withProtocol(int version) {
     return new ServerRecord(
-        name, role, node, address, metricsAddress, labels, key, Optional.of(version));
+        name, role, host, address, metricsAddress, labels, key, Optional.of(version));
   }
 
   /** A copy of this record with its labels replaced. */
   public ServerRecord withLabels(Map<String, String> newLabels) {
     return new ServerRecord(
-        name, role, node, address, metricsAddress, new TreeMap<>(newLabels), key, protocol);
+        name, role, host, address, metricsAddress, new TreeMap<>(newLabels), key, protocol);
   }
 
   /** A copy of this record with a different address. */
   public ServerRecord withAddress(String newAddress) {
-    return new ServerRecord(name, role, node, newAddress, metricsAddress, labels, key, protocol);
+    return new ServerRecord(name, role, host, newAddress, metricsAddress, labels, key, protocol);
   }
 
   /** A copy of this record with the given key. */
   public ServerRecord withKey(String newKey) {
     return new ServerRecord(
-        name, role, node, address, metricsAddress, labels, Optional.of(newKey), protocol);
+        name, role, host, address, metricsAddress, labels, Optional.of(newKey), protocol);
   }
 
   /** Name or IP address of the server's host. */
-  public String host() {
+  public String addressHost() {
     return hostOf(address);
   }
 
@@ -93,9 +93,9 @@ public record ServerRecord(
     return address.replaceFirst(":\\d+$", "").replaceAll("^\\[|]$", "");
   }
 
-  /** The value of a label, or the host's name for {@link #NODE}. */
-  public Optional<String> place(String label) {
-    return Optional.ofNullable(label.equals(NODE) ? node : labels.get(label));
+  /** The value of a label, or the host's name for {@link #HOST_LABEL}. */
+  public Optional<String> labelValue(String label) {
+    return Optional.ofNullable(label.equals(HOST_LABEL) ? host : labels.get(label));
   }
 
   /**
@@ -103,12 +103,12 @@ public record ServerRecord(
    *
    * @throws IllegalArgumentException with a message that explains which labels are valid
    */
-  public static SortedMap<String, String> checked(Map<String, String> labels) {
+  public static SortedMap<String, String> validateLabels(Map<String, String> labels) {
     labels.forEach((label, value) -> {
-      Names.require("label", label);
-      Names.require(label, value);
+      Names.requireValid("label", label);
+      Names.requireValid(label, value);
     });
-    if (labels.containsKey(NODE))
+    if (labels.containsKey(HOST_LABEL))
       throw new IllegalArgumentException(
           "'node' is a reserved label: Backstay already knows each server's host");
     if (labels.size() > LABELS_MAX)
@@ -118,7 +118,7 @@ public record ServerRecord(
   }
 
   /** Formats labels as "datacenter=tokyo, rack=r1"; empty if there are none. */
-  public static String words(Map<String, String> labels) {
+  public static String formatLabels(Map<String, String> labels) {
     return labels.entrySet().stream()
         .map(label -> label.getKey() + "=" + label.getValue())
         .collect(Collectors.joining(", "));
@@ -128,8 +128,8 @@ public record ServerRecord(
    * Whether this server is believed about its host. A gateway is the most exposed server, so it is
    * believed only if the host has nothing but gateways (rule W15).
    */
-  public boolean speaksForHost(List<ServerRecord> group) {
+  public boolean canReportForHost(List<ServerRecord> group) {
     return role != Role.GATEWAY
-        || group.stream().noneMatch(other -> other.node.equals(node) && other.role != Role.GATEWAY);
+        || group.stream().noneMatch(other -> other.host.equals(host) && other.role != Role.GATEWAY);
   }
 }

@@ -7,7 +7,7 @@ import java.util.Objects;
  * operator signs it, and the archive checks the signature each time it removes points under this
  * policy (rule T1). A volume's own policy takes precedence.
  *
- * @param volumes in the format of {@link Names#matching}
+ * @param volumes in the format of {@link Names#selectorPattern}
  */
 public record SharedRetention(String group, String volumes, RetentionPolicy policy) {
   public SharedRetention {
@@ -17,6 +17,6 @@ public record SharedRetention(String group, String volumes, RetentionPolicy poli
   }
 
   public boolean covers(String volume) {
-    return Names.matching(volumes).matcher(volume).matches();
+    return Names.selectorPattern(volumes).matcher(volume).matches();
   }
 }

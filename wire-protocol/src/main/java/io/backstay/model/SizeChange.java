@@ -8,34 +8,33 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
   /**
    * The change from a server's current record to the next one.
    *
-   * @throws RefusedException {@code version-conflict} if the next record is older than the current
+   * @throws BackstayException {@code version-conflict} if the next record is older than the current
    *     one, or belongs to another volume
    */
-  public static SizeChange between(ProtectionRecord known, ProtectionRecord next)
-      throws RefusedException {
-    known.requireNext(next);
+  public static SizeChange between(VolumeRecord known, VolumeRecord next) throws BackstayException {
+    known.requireValidUpdate(next);
     return new SizeChange(known.volume(), known.sizeBytes(), next.sizeBytes());
   }
 
   /**
-   * @throws RefusedException {@code would-shrink} if the new size is smaller
+   * @throws BackstayException {@code would-shrink} if the new size is smaller
    */
-  public void requireGrowth() throws RefusedException {
+  public void requireNoShrink() throws BackstayException {
     if (toBytes >= fromBytes) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WOULD_SHRINK, "a volume cannot shrink")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WOULD_SHRINK, "a volume cannot shrink")
             .attempted(attempted())
             .found("%d bytes".formatted(fromBytes))
             .next("add a smaller volume and copy the data that you want to keep"));
   }
 
   /**
-   * @throws RefusedException {@code too-small} if a device is smaller than the new size
+   * @throws BackstayException {@code too-small} if a device is smaller than the new size
    */
-  public void requireRoom(String device, long deviceBytes) throws RefusedException {
+  public void requireSpace(String device, long deviceBytes) throws BackstayException {
     if (deviceBytes >= toBytes) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.TOO_SMALL, "the volume's device is smaller than the requested size")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.TOO_SMALL, "the volume's device is smaller than the requested size")
             .attempted(attempted())
             .found("%s has %d bytes".formatted(device, deviceBytes))
             .next("enlarge the device, then rerun the command"));

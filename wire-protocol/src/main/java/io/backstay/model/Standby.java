@@ -10,20 +10,20 @@ import java.util.Objects;
  * @param storage server name
  * @param device absolute path of the data on the standby's host
  * @param log path of the log on that host; the other log settings come from the target
- * @param source identity of {@code device}, see {@link ProtectionRecord}
+ * @param source identity of {@code device}, see {@link VolumeRecord}
  * @param successor whether the standby is about to become the target; if so, it also sends its log
  */
 public record Standby(
-    String storage, String device, LogPlan log, SourceIdentity source, boolean successor) {
+    String storage, String device, WriteLogConfig log, SourceIdentity source, boolean successor) {
   public Standby {
-    Names.require("server", storage);
+    Names.requireValid("server", storage);
     Objects.requireNonNull(device, "device");
     Objects.requireNonNull(log, "log");
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
   }
 
   /** A copy of this standby with a different value of {@code successor}. */
-  public Standby succeeding(boolean isSuccessor) {
+  public Standby withSuccessor(boolean isSuccessor) {
     return new Standby(storage, device, log, source, isSuccessor);
   }
 }

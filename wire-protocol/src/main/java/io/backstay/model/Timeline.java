@@ -30,9 +30,9 @@ public record Timeline(
     Optional<Instant> newest,
     Optional<Instant> unchangedUntil,
     int points,
-    List<Step> steps,
+    List<TimeSlot> steps,
     List<Gap> gaps,
-    List<Mark> marks,
+    List<Marker> marks,
     boolean more) {
   public static final int STEPS_MAX = 500;
 
@@ -48,7 +48,7 @@ public record Timeline(
    * @param gap whether a gap overlaps the step
    * @param locked whether one of the step's points is locked
    */
-  public record Step(
+  public record TimeSlot(
       int index,
       int points,
       Optional<Instant> first,
@@ -61,23 +61,23 @@ public record Timeline(
    * A period without points in which continuous backup was interrupted. Retention never creates a
    * gap, but widens one if it removes the adjacent points.
    *
-   * @param why what the archive knows about the interruption
+   * @param reason what the archive knows about the interruption
    */
-  public record Gap(Instant from, Instant to, String why) {}
+  public record Gap(Instant from, Instant to, String reason) {}
 
   /**
    * A notable point.
    *
    * @param time time of the point
    */
-  public record Mark(Kind kind, long gid, Instant time, String text) {
+  public record Marker(Kind kind, long gid, Instant time, String text) {
     public enum Kind {
       LABEL,
       PROOF,
       LOCK;
 
       @JsonValue
-      public String word() {
+      public String externalName() {
         return name().toLowerCase(Locale.ROOT);
       }
     }

@@ -6,7 +6,7 @@ import java.io.IOException;
  * Data has the format of another release. It is not damaged, so it must not be repaired,
  * quarantined or replaced.
  */
-public final class UnsupportedFormatException extends IOException implements Explained {
+public final class UnsupportedFormatException extends IOException implements ErrorInfoProvider {
   private static final long serialVersionUID = 1L;
 
   private final String subject;
@@ -31,9 +31,9 @@ public final class UnsupportedFormatException extends IOException implements Exp
   }
 
   @Override
-  public Refusal refusal() {
-    return Refusal.of(
-            RefusalCode.UNSUPPORTED, subject + " was written by another release of Backstay")
+  public ErrorInfo error() {
+    return ErrorInfo.of(
+            ErrorCode.UNSUPPORTED, subject + " was written by another release of Backstay")
         .found(found)
         .next("use the release that wrote it; nothing was changed");
   }

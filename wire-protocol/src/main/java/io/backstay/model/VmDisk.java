@@ -1,6 +1,6 @@
 package io.backstay.model;
 
-import io.backstay.seam.Devices;
+import io.backstay.seam.DeviceProvider;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -26,12 +26,12 @@ public record VmDisk(String uuid, String target) {
   }
 
   /** A pseudo path that stands in for a file path; no such file exists. */
-  public String path() {
+  public String pseudoPath() {
     return "/vm:%s/%s".formatted(uuid, target);
   }
 
   /** Parses a pseudo path. Empty if it is the path of an ordinary file or device. */
-  public static Optional<VmDisk> at(String path) {
+  public static Optional<VmDisk> parse(String path) {
     Matcher disk = PATH.matcher(path);
     return disk.matches()
         ? Optional.of(new VmDisk(disk.group(1), disk.group(2)))
@@ -41,7 +41,7 @@ public record VmDisk(String uuid, String target) {
   /** The targets of this VM's disks among the given paths, in the same order. */
   public List<String> targetsIn(Collection<String> paths) {
     return paths.stream()
-        .flatMap(path -> at(path).stream())
+        .flatMap(path -> parse(path).stream())
         .filter(disk -> disk.uuid.equals(uuid))
         .map(VmDisk::target)
         .distinct()
@@ -54,6 +54,6 @@ public record VmDisk(String uuid, String target) {
   }
 
   public String identity() {
-    return "%s%s: %s".formatted(Devices.DISK_OF_VM, uuid, target);
+    return "%s%s: %s".formatted(DeviceProvider.DISK_OF_VM, uuid, target);
   }
 }

@@ -14,7 +14,7 @@ public enum VolumeKind {
   LOGGED;
 
   @JsonValue
-  public String word() {
+  public String externalName() {
     return name().toLowerCase(Locale.ROOT);
   }
 }

@@ -30,7 +30,7 @@ public record WebAddress(String listen, Optional<String> url, Optional<Tls> tls)
     if (listen == null || !LISTEN.matcher(listen).matches())
       throw new IllegalArgumentException(
           "'%s' is not an address for the console: use HOST:PORT".formatted(listen));
-    url = url.map(WebAddress::checked);
+    url = url.map(WebAddress::validateUrl);
     boolean isEncrypted =
         tls.isPresent() || url.filter(one -> one.startsWith("https:")).isPresent();
     if (!isEncrypted && !isLoopback(ServerRecord.hostOf(listen)))
@@ -44,7 +44,7 @@ public record WebAddress(String listen, Optional<String> url, Optional<Tls> tls)
     this(listen, Optional.empty(), Optional.empty());
   }
 
-  private static String checked(String url) {
+  private static String validateUrl(String url) {
     Matcher parts = URL.matcher(url);
     if (!parts.matches())
       throw new IllegalArgumentException(

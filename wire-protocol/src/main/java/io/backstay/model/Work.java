@@ -7,34 +7,35 @@ import java.util.Optional;
 /**
  * The request that starts an operation on a server, with all its parameters (rule K3). Repeating an
  * operation id with the same work attaches to the operation or returns its result. Repeating it
- * with different work is refused as {@link RefusalCode#INPUT_MISMATCH}.
+ * with different work is refused as {@link ErrorCode#INPUT_MISMATCH}.
  */
 public sealed interface Work {
   /** Work performed by a storage server. */
-  sealed interface AtStorage extends Work {}
+  sealed interface StorageWork extends Work {}
 
   /** Work in which a storage server restores a volume in place. */
-  sealed interface InPlace extends AtStorage permits RestoreInPlace {}
+  sealed interface InPlaceWork extends StorageWork permits RestoreInPlaceRequest {}
 
   /** Work performed by an archive. */
-  sealed interface AtArchive extends Work {}
+  sealed interface ArchiveWork extends Work {}
 
   /** Work on an archive's pool of disks. */
-  sealed interface OnPool extends Work permits PoolWork {}
+  sealed interface ForPool extends Work permits PoolWork {}
 
   /** Work that an archive does with a volume's copy in a bucket. */
-  sealed interface OnBucket extends AtArchive permits BucketWork {}
+  sealed interface ForBucket extends ArchiveWork permits BucketWork {}
 
   /** Work in which an archive checks or repairs its data. */
-  sealed interface Checking extends AtArchive permits Heal, RestoreDrill, Scrub, VerifySource {}
+  sealed interface IntegrityWork extends ArchiveWork
+      permits HealRequest, RestoreDrillRequest, ScrubRequest, VerifySourceRequest {}
 
   /** Work that gives the server a new version of the volume's record. */
-  sealed interface NewRecord extends Work {
-    Signed record();
+  sealed interface RecordUpdate extends Work {
+    SignedContent record();
   }
 
   /** Work in which a storage server sends a volume, or its changes, to an archive. */
-  sealed interface Backup extends AtStorage {
+  sealed interface Backup extends StorageWork {
     /** The archive's server name. */
     String archive();
 
@@ -48,30 +49,30 @@ public sealed interface Work {
   OperationKind kind();
 
   /** Whether the work may destroy data that is still wanted (rule K11). */
-  default boolean destroys() {
-    return kind().destroys();
+  default boolean isDestructive() {
+    return kind().isDestructive();
   }
 
   /**
    * The operator's {@link Grant}, if the work needs one. The run does not store the grant: the
    * worker fetches it from the catalog when starting the work (rule U3).
    */
-  default Optional<Signed> grant() {
+  default Optional<SignedContent> grant() {
     return Optional.empty();
   }
 
   /** A copy of this work with the given grant. */
-  default Work with(Optional<Signed> grant) {
+  default Work withGrant(Optional<SignedContent> grant) {
     return this;
   }
 
   /** A copy of this work without its grant, used to recognise a repeated start command. */
   default Work withoutGrant() {
-    return with(Optional.empty());
+    return withGrant(Optional.empty());
   }
 
   /** Storage or archive: add the volume with this record. */
-  record AddVolume(Signed record) implements AtStorage, AtArchive {
+  record AddVolume(SignedContent record) implements StorageWork, ArchiveWork {
     public AddVolume {
       Objects.requireNonNull(record, "record");
     }
@@ -86,7 +87,7 @@ public sealed interface Work {
    * Storage or archive: use this record, which sets a new volume size. An archive then accepts
    * images of up to that size. A storage server enlarges the volume while serving it (rule L9).
    */
-  record Resize(Signed record) implements NewRecord, AtStorage, AtArchive {
+  record Resize(SignedContent record) implements RecordUpdate, StorageWork, ArchiveWork {
     public Resize {
       Objects.requireNonNull(record, "record");
     }
@@ -101,7 +102,7 @@ public sealed interface Work {
    * Storage or archive: switch to this record, which has new settings for the log or the replicas.
    * Proxies and archives also receive the record together with the log (rule M3).
    */
-  record SetVolume(Signed record) implements NewRecord, AtStorage, AtArchive {
+  record SetVolume(SignedContent record) implements RecordUpdate, StorageWork, ArchiveWork {
     public SetVolume {
       Objects.requireNonNull(record, "record");
     }
@@ -119,10 +120,11 @@ public sealed interface Work {
    *
    * @param deleteData whether to also delete the data file, if the storage server created it
    */
-  record ClearVolume(Optional<Signed> grant, boolean deleteData) implements AtStorage, AtArchive {
+  record ClearVolume(Optional<SignedContent> grant, boolean deleteData)
+      implements StorageWork, ArchiveWork {
 
     /** Creates a request that keeps the data. */
-    public ClearVolume(Optional<Signed> grant) {
+    public ClearVolume(Optional<SignedContent> grant) {
       this(grant, false);
     }
 
@@ -132,17 +134,17 @@ public sealed interface Work {
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new ClearVolume(given, deleteData);
     }
 
     /** The target in the {@link Grant}. */
-    public String target() {
-      return target(deleteData);
+    public String grantTarget() {
+      return grantTarget(deleteData);
     }
 
-    /** Like {@link #target()}, for the given value of {@code deleteData}. */
-    public static String target(boolean deleteData) {
+    /** Like {@link #grantTarget()}, for the given value of {@code deleteData}. */
+    public static String grantTarget(boolean deleteData) {
       return deleteData ? "data" : "";
     }
   }
@@ -157,7 +159,7 @@ public sealed interface Work {
   record FullBackup(String archive, String archiveAddress, long bytesPerSecondMax)
       implements Backup {
     public FullBackup {
-      Names.require("server", archive);
+      Names.requireValid("server", archive);
       Objects.requireNonNull(archiveAddress, "archiveAddress");
       if (bytesPerSecondMax < 0)
         throw new IllegalArgumentException("rate limit is negative: " + bytesPerSecondMax);
@@ -176,7 +178,7 @@ public sealed interface Work {
   record HashBackup(String archive, String archiveAddress, long bytesPerSecondMax)
       implements Backup {
     public HashBackup {
-      Names.require("server", archive);
+      Names.requireValid("server", archive);
       Objects.requireNonNull(archiveAddress, "archiveAddress");
       if (bytesPerSecondMax < 0)
         throw new IllegalArgumentException("rate limit is negative: " + bytesPerSecondMax);
@@ -192,20 +194,20 @@ public sealed interface Work {
    * Archive: write the image of {@code gid} to a target. The operation takes a hold instead of a
    * reservation.
    *
-   * @param node the host to restore to
+   * @param host the host to restore to
    * @param receiver the storage server on that host, which writes the data; empty if the archive
    *     writes the target itself (rule K6)
    * @param overwrite whether a non-empty target may be overwritten, which requires the grant
    */
   record Restore(
       long gid,
-      String node,
-      Optional<Receiver> receiver,
+      String host,
+      Optional<RestoreReceiver> receiver,
       String path,
-      Overwrite overwrite,
+      OverwriteMode overwrite,
       long bytesPerSecondMax,
-      Optional<Signed> grant)
-      implements AtArchive {
+      Optional<SignedContent> grant)
+      implements ArchiveWork {
     /**
      * Marks a file in a restore directory that the archive deletes after a week, if it is
      * unchanged.
@@ -213,7 +215,7 @@ public sealed interface Work {
     public static final String TEMPORARY_SUFFIX = ".temporary.img";
 
     public Restore {
-      Names.require("node", node);
+      Names.requireValid("host", host);
       Objects.requireNonNull(overwrite, "overwrite");
       if (!path.startsWith("/"))
         throw new IllegalArgumentException("target path is not absolute: " + path);
@@ -228,32 +230,32 @@ public sealed interface Work {
     }
 
     @Override
-    public boolean destroys() {
-      return overwrite == Overwrite.OVERWRITE;
+    public boolean isDestructive() {
+      return overwrite == OverwriteMode.OVERWRITE;
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
-      return new Restore(gid, node, receiver, path, overwrite, bytesPerSecondMax, given);
+    public Work withGrant(Optional<SignedContent> given) {
+      return new Restore(gid, host, receiver, path, overwrite, bytesPerSecondMax, given);
     }
   }
 
   /** A storage server that writes restored data for an archive; {@code address} is host:port. */
-  record Receiver(String server, String address) {
-    public Receiver {
-      Names.require("server", server);
+  record RestoreReceiver(String server, String address) {
+    public RestoreReceiver {
+      Names.requireValid("server", server);
       Objects.requireNonNull(address, "address");
     }
   }
 
   /** Whether a restore may overwrite a target that contains data. */
-  enum Overwrite {
+  enum OverwriteMode {
     ONLY_EMPTY,
     OVERWRITE
   }
 
   /** Archive: read point {@code gid} and verify its stored checksums and source hashes. */
-  record Verify(long gid, long bytesPerSecondMax) implements AtArchive {
+  record Verify(long gid, long bytesPerSecondMax) implements ArchiveWork {
     public Verify {
       if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
     }
@@ -265,14 +267,14 @@ public sealed interface Work {
   }
 
   /** Archive: delete one point. The newest point and held points cannot be deleted (rule L10). */
-  record DeletePoint(long gid, Optional<Signed> grant) implements AtArchive {
+  record DeletePoint(long gid, Optional<SignedContent> grant) implements ArchiveWork {
     @Override
     public OperationKind kind() {
       return OperationKind.DELETE_POINT;
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new DeletePoint(gid, given);
     }
   }
@@ -281,7 +283,7 @@ public sealed interface Work {
    * Storage server: take a snapshot of all writes acknowledged so far (rule M1). A retry returns
    * the same snapshot.
    */
-  record Snapshot(Optional<String> label) implements AtStorage {
+  record Snapshot(Optional<String> label) implements StorageWork {
     @Override
     public OperationKind kind() {
       return OperationKind.SNAPSHOT;
@@ -292,7 +294,7 @@ public sealed interface Work {
    * Archive: write the diffs up to {@code gid} into the base image. Earlier points can no longer be
    * restored, so this needs a grant.
    */
-  record Apply(long gid, Optional<Signed> grant) implements AtArchive {
+  record Apply(long gid, Optional<SignedContent> grant) implements ArchiveWork {
     public Apply {
       if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
     }
@@ -303,7 +305,7 @@ public sealed interface Work {
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new Apply(gid, given);
     }
   }
@@ -312,7 +314,7 @@ public sealed interface Work {
    * Archive: merge the adjacent diffs between two gids into as few diffs as explicit snapshots and
    * holds allow. The other points in between can no longer be restored, so this needs a grant.
    */
-  record Merge(long fromGid, long toGid, Optional<Signed> grant) implements AtArchive {
+  record Merge(long fromGid, long toGid, Optional<SignedContent> grant) implements ArchiveWork {
     public Merge {
       if (fromGid < 0 || fromGid >= toGid)
         throw new IllegalArgumentException(
@@ -325,7 +327,7 @@ public sealed interface Work {
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new Merge(fromGid, toGid, given);
     }
   }
@@ -349,12 +351,12 @@ public sealed interface Work {
       Boolean newestOnly,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,
       Boolean merge)
-      implements AtArchive {
+      implements ArchiveWork {
 
     public Replicate {
       newestOnly = Objects.requireNonNullElse(newestOnly, false);
       merge = Objects.requireNonNullElse(merge, false);
-      Names.require("server", archive);
+      Names.requireValid("server", archive);
       if (bytesPerSecondMax < 0)
         throw new IllegalArgumentException("rate limit is negative: " + bytesPerSecondMax);
     }
@@ -371,18 +373,18 @@ public sealed interface Work {
    *
    * @param policy empty to keep everything
    */
-  record SetRetention(Optional<RetentionPolicy> policy, Optional<Signed> grant)
-      implements AtArchive {
+  record SetRetention(Optional<RetentionPolicy> policy, Optional<SignedContent> grant)
+      implements ArchiveWork {
     /**
      * The target in the {@link Grant}. It names the policy, so the grant covers no other policy.
      */
-    public String target() {
+    public String grantTarget() {
       return policy.map(RetentionPolicy::toString).orElse("all");
     }
 
     /** True, because the policy will remove points. */
     @Override
-    public boolean destroys() {
+    public boolean isDestructive() {
       return true;
     }
 
@@ -392,7 +394,7 @@ public sealed interface Work {
     }
 
     @Override
-    public Work with(Optional<Signed> given) {
+    public Work withGrant(Optional<SignedContent> given) {
       return new SetRetention(policy, given);
     }
   }
@@ -403,7 +405,7 @@ public sealed interface Work {
    *
    * @param shared a signed {@link SharedRetention}, used if the volume has no policy of its own
    */
-  record Retain(Optional<Signed> shared) implements AtArchive {
+  record Retain(Optional<SignedContent> shared) implements ArchiveWork {
     public Retain() {
       this(Optional.empty());
     }

@@ -58,7 +58,7 @@ public sealed interface WorkResult {
       long bytesResent,
       long startedAt,
       double seconds,
-      Point.Proof proof)
+      Point.ConsistencyProof proof)
       implements WorkResult {}
 
   /**
@@ -91,7 +91,7 @@ public sealed interface WorkResult {
   /**
    * A point was restored, read back and compared successfully. The copy was deleted (rule P17).
    *
-   * @param machine host on which the point was restored
+   * @param host host on which the point was restored
    * @param release the archive's software release
    * @param ageSeconds age of the point when the drill started; a real restore would have lost the
    *     writes since the point
@@ -99,7 +99,7 @@ public sealed interface WorkResult {
    */
   record Drilled(
       long gid,
-      String machine,
+      String host,
       String release,
       double ageSeconds,
       long bytesCompared,
@@ -109,12 +109,12 @@ public sealed interface WorkResult {
     /** For a drill of the archive's own copy. */
     public Drilled(
         long gid,
-        String machine,
+        String host,
         String release,
         double ageSeconds,
         long bytesCompared,
         double seconds) {
-      this(gid, machine, release, ageSeconds, bytesCompared, seconds, Optional.empty());
+      this(gid, host, release, ageSeconds, bytesCompared, seconds, Optional.empty());
     }
   }
 
@@ -144,10 +144,10 @@ public sealed interface WorkResult {
    * @param repaired number of places that were rewritten from their second copy or from parity
    * @param lostStripes number of stripes that the pool could not repair
    * @param damage describes each damaged file, with the points that depend on it
-   * @param invitesHeal false if a heal has failed, and a backup has made good points since
+   * @param healRecommended false if a heal has failed, and a backup has made good points since
    */
   record Scrubbed(
-      long bytesRead, long repaired, long lostStripes, List<String> damage, boolean invitesHeal)
+      long bytesRead, long repaired, long lostStripes, List<String> damage, boolean healRecommended)
       implements WorkResult {
     public Scrubbed {
       damage = List.copyOf(damage);
@@ -183,7 +183,7 @@ public sealed interface WorkResult {
       implements WorkResult {}
 
   /** The replication method (rule R1). If several were used, the one that sent the most data. */
-  enum Way {
+  enum ReplicationMethod {
     NOTHING,
     DIFFS,
     BRIDGE,
@@ -192,7 +192,7 @@ public sealed interface WorkResult {
     FETCH;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
@@ -201,7 +201,7 @@ public sealed interface WorkResult {
    * @param gid the newest point that now exists on both archives
    * @param points number of points that the other archive received
    */
-  record Replicated(Way way, long gid, int points, long bytesSent, double seconds)
+  record Replicated(ReplicationMethod method, long gid, int points, long bytesSent, double seconds)
       implements WorkResult {}
 
   /** The archive has adopted the policy. */
@@ -239,9 +239,14 @@ public sealed interface WorkResult {
    * @param reports of a file that was asked for by name, or of the first damaged or repaired files
    */
   record ObjectsChecked(
-      long files, long bytes, long repaired, long damaged, long lost, List<ObjectReport> reports)
+      long files,
+      long bytes,
+      long repaired,
+      long damaged,
+      long lost,
+      List<ObjectCheckReport> reports)
       implements WorkResult {
-    public static final ObjectsChecked NOTHING = new ObjectsChecked(0, 0, 0, 0, 0, List.of());
+    public static final ObjectsChecked EMPTY = new ObjectsChecked(0, 0, 0, 0, 0, List.of());
     private static final int REPORTS_MAX = 20;
 
     public ObjectsChecked {
@@ -253,12 +258,12 @@ public sealed interface WorkResult {
      *
      * @param isNamed whether the file was asked for by name
      */
-    public ObjectsChecked plus(ObjectReport report, boolean isNamed) {
-      var states = report.shards().stream().map(ObjectReport.Shard::state).toList();
+    public ObjectsChecked plus(ObjectCheckReport report, boolean isNamed) {
+      var states = report.shards().stream().map(ObjectCheckReport.Shard::state).toList();
       boolean isLost = report.lostStripes() > 0;
-      boolean isDamaged = isLost || !states.stream().allMatch(ObjectReport.State::isIntact);
-      boolean isRepaired = !isDamaged && states.contains(ObjectReport.State.REPAIRED);
-      List<ObjectReport> kept = new ArrayList<>(reports);
+      boolean isDamaged = isLost || !states.stream().allMatch(ObjectCheckReport.State::isIntact);
+      boolean isRepaired = !isDamaged && states.contains(ObjectCheckReport.State.REPAIRED);
+      List<ObjectCheckReport> kept = new ArrayList<>(reports);
       if ((isNamed || isDamaged || isRepaired) && kept.size() < REPORTS_MAX) kept.add(report);
       return new ObjectsChecked(
           files + 1,

@@ -7,9 +7,9 @@ import java.io.InterruptedIOException;
 public final class BackgroundTask {
   private final String name;
   private final Thread thread;
-  private Throwable failed;
+  private Throwable failure;
 
-  public interface Work {
+  public interface Body {
     void run() throws IOException;
   }
 
@@ -18,17 +18,17 @@ public final class BackgroundTask {
    *
    * @param name describes the work, for messages
    */
-  public BackgroundTask(String name, Work work, Time time) {
+  public BackgroundTask(String name, Body body, Env env) {
     this.name = name;
-    this.thread = time.fork(name, () -> run(work));
+    this.thread = env.fork(name, () -> run(body));
   }
 
-  private void run(Work work) {
+  private void run(Body body) {
     try {
-      work.run();
+      body.run();
     } catch (IOException | RuntimeException | Error e) {
       // The caller must not mistake failed work for completed work.
-      failed = e;
+      failure = e;
     }
   }
 
@@ -45,12 +45,12 @@ public final class BackgroundTask {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException(name);
     }
-    if (failed instanceof IOException io) throw io;
-    if (failed != null) throw new IllegalStateException(name, failed);
+    if (failure instanceof IOException io) throw io;
+    if (failure != null) throw new IllegalStateException(name, failure);
   }
 
   /** Waits until the work has finished, successfully or not. */
-  public void end() {
+  public void awaitQuietly() {
     boolean interrupted = false;
     while (true) {
       try {

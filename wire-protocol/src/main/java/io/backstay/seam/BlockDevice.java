@@ -16,7 +16,7 @@ import java.nio.ByteBuffer;
  * a pool of disks may lose unflushed writes in a process crash too.
  */
 public interface BlockDevice extends Closeable {
-  /** Size in bytes when opened or last {@link #remeasure measured}; never decreases. */
+  /** Size in bytes when opened or last {@link #refreshSize measured}; never decreases. */
   long sizeBytes();
 
   /**
@@ -26,7 +26,7 @@ public interface BlockDevice extends Closeable {
    *
    * @return the new value of {@link #sizeBytes()}
    */
-  default long remeasure() throws IOException {
+  default long refreshSize() throws IOException {
     return sizeBytes();
   }
 
@@ -34,7 +34,7 @@ public interface BlockDevice extends Closeable {
    * Extends a file with zeroes. All open handles see the new part immediately. The new size is
    * durable after {@link #flush()}.
    *
-   * @param newSizeBytes at least the result of {@link #remeasure()}
+   * @param newSizeBytes at least the result of {@link #refreshSize()}
    * @throws IOException if the file cannot be extended (a block device never can); in that case
    *     nothing is changed
    * @throws IllegalStateException if the device was opened for reading only
@@ -56,7 +56,7 @@ public interface BlockDevice extends Closeable {
    * Like {@link #read}, but only if the bytes are in memory. Returns false, without moving the
    * buffer's position, if the read would or might block on a disk. For event loops.
    */
-  default boolean readNow(long offset, ByteBuffer into) throws IOException {
+  default boolean readCached(long offset, ByteBuffer into) throws IOException {
     return false;
   }
 
@@ -77,13 +77,13 @@ public interface BlockDevice extends Closeable {
    * {@link #alignmentBytes()}; {@link #sizeBytes()} if the rest is known to be zero. A device that
    * cannot tell returns {@code offset}.
    */
-  long nextData(long offset) throws IOException;
+  long nextDataOffset(long offset) throws IOException;
 
   /**
    * Starts writeback of previously written data, so that the next {@link #flush()} has less to do.
    * Only a hint: it guarantees nothing. It may block while the disk is busy.
    */
-  default void beginWriting(long offset, long lengthBytes) throws IOException {}
+  default void startWriteback(long offset, long lengthBytes) throws IOException {}
 
   /**
    * Makes all earlier completed writes durable. After a failure, the state of those writes is
@@ -104,8 +104,8 @@ public interface BlockDevice extends Closeable {
     long end = offset + lengthBytes;
     boolean outside = offset < 0 || lengthBytes < 0 || end < 0 || end > sizeBytes();
     int mask = alignmentBytes() - 1;
-    boolean crooked = (offset & mask) != 0 || ((lengthBytes & mask) != 0 && end != sizeBytes());
-    if (outside || crooked) {
+    boolean misaligned = (offset & mask) != 0 || ((lengthBytes & mask) != 0 && end != sizeBytes());
+    if (outside || misaligned) {
       throw new IllegalArgumentException(
           "%s: %d bytes at %d do not fit a device of %d bytes with alignment %d"
               .formatted(this, lengthBytes, offset, sizeBytes(), alignmentBytes()));
@@ -113,7 +113,7 @@ public interface BlockDevice extends Closeable {
   }
 
   /** For implementations: refuses to shrink a device. */
-  default void requireLonger(long foundBytes, long newSizeBytes) {
+  default void requireNoShrink(long foundBytes, long newSizeBytes) {
     if (newSizeBytes < foundBytes)
       throw new IllegalArgumentException(
           "%s has %d bytes and cannot be shrunk to %d".formatted(this, foundBytes, newSizeBytes));

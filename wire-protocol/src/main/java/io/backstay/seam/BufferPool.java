@@ -27,7 +27,7 @@ public final class BufferPool {
    * @param bufferBytes capacity of each buffer, a multiple of 4096
    */
   public BufferPool(int buffers, int bufferBytes) {
-    this(buffers, bufferBytes, BufferPool::aligned);
+    this(buffers, bufferBytes, BufferPool::allocateAligned);
   }
 
   /**
@@ -50,7 +50,7 @@ public final class BufferPool {
   }
 
   /** Returns a cleared buffer; waits while all are in use. */
-  public Lease take() throws InterruptedException {
+  public Lease acquire() throws InterruptedException {
     free.acquire();
     boolean taken = false;
     try {
@@ -74,7 +74,7 @@ public final class BufferPool {
   }
 
   /** Allocates a buffer outside of any pool, aligned for direct IO. */
-  public static ByteBuffer aligned(int bytes) {
+  public static ByteBuffer allocateAligned(int bytes) {
     ByteBuffer raw = ByteBuffer.allocateDirect(bytes + ALIGNMENT_BYTES);
     int over = raw.alignmentOffset(0, ALIGNMENT_BYTES);
     return raw.slice(over == 0 ? 0 : ALIGNMENT_BYTES - over, bytes);

@@ -6,17 +6,17 @@ import java.io.IOException;
 public final class CannotFreezeException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  private final String next;
+  private final String nextStep;
 
   /**
-   * @param next what the user can do
+   * @param nextStep what the user can do
    */
-  public CannotFreezeException(String message, String next) {
+  public CannotFreezeException(String message, String nextStep) {
     super(message);
-    this.next = next;
+    this.nextStep = nextStep;
   }
 
-  public String next() {
-    return next;
+  public String nextStep() {
+    return nextStep;
   }
 }

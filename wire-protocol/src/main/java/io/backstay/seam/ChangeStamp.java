@@ -16,7 +16,7 @@ public record ChangeStamp(String evidence) {
     Objects.requireNonNull(evidence, "evidence");
   }
 
-  public boolean known() {
+  public boolean isKnown() {
     return !evidence.isEmpty();
   }
 }

@@ -9,10 +9,10 @@ import java.util.Set;
  * its file, a partition and its disk, or a logical volume and its underlying disks.
  *
  * @param self the file, directory or device; for a missing file, its directory and name
- * @param bytes {@code self}, and all devices that share its bytes
- * @param around its parent directories, and the devices of their file system
+ * @param overlapping {@code self}, and all devices that share its bytes
+ * @param containers its parent directories, and the devices of their file system
  */
-public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
+public record DeviceStack(String self, Set<String> overlapping, Set<String> containers) {
   /** In {@code around}, stands for the directory of any pool on one of its disks. */
   public static final String POOL = "pool";
 
@@ -21,22 +21,22 @@ public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
 
   public DeviceStack {
     Objects.requireNonNull(self, "self");
-    bytes = Set.copyOf(bytes);
-    around = Set.copyOf(around);
+    overlapping = Set.copyOf(overlapping);
+    containers = Set.copyOf(containers);
   }
 
   /** Whether the two paths share bytes, so that writing to one changes the other. */
   public boolean overlaps(DeviceStack other) {
-    return bytes.contains(other.self) || other.bytes.contains(self);
+    return overlapping.contains(other.self) || other.overlapping.contains(self);
   }
 
   /** Whether the path is the device of an attached volume, or is stored on one. */
   public boolean isOnAttachedVolume() {
-    return bytes.contains(ATTACHED) || around.contains(ATTACHED);
+    return overlapping.contains(ATTACHED) || containers.contains(ATTACHED);
   }
 
   /** Whether this path is inside {@code outer}: a directory, or a device with a file system. */
-  public boolean liesIn(DeviceStack outer) {
-    return around.contains(outer.self);
+  public boolean isInside(DeviceStack outer) {
+    return containers.contains(outer.self);
   }
 }

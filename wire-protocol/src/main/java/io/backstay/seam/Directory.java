@@ -46,7 +46,7 @@ public interface Directory {
     for (String name : list()) visitor.visit(name);
   }
 
-  boolean has(String name) throws IOException;
+  boolean exists(String name) throws IOException;
 
   /**
    * Reads a small file completely (at most {@link #READ_BYTES_MAX}). Throws NoSuchFileException if
@@ -65,7 +65,7 @@ public interface Directory {
    * Opens a file for appending, and creates it if necessary. To make it durable, sync both the file
    * and this directory.
    */
-  AppendFile append(String name) throws IOException;
+  AppendFile openForAppend(String name) throws IOException;
 
   /**
    * Creates a sparse, zero-filled file. Replaces any existing file with that name; open handles to
@@ -100,7 +100,7 @@ public interface Directory {
   long totalBytes() throws IOException;
 
   /** The disk's inode counts. Empty if the file system has no fixed inode limit, such as btrfs. */
-  Optional<Inodes> inodes() throws IOException;
+  Optional<InodeCounts> inodes() throws IOException;
 
   /**
    * Checks the free space before large writes: images, diffs, and changes to a writable export.
@@ -109,26 +109,26 @@ public interface Directory {
    * @param bytes number of bytes to be written
    * @throws NoSpaceException if there are not enough bytes or inodes outside the reserve
    */
-  default void requireRoom(long bytes) throws IOException {}
+  default void requireSpace(long bytes) throws IOException {}
 
   /**
-   * Registers a callback that frees space on a full disk. {@link #requireRoom} calls it before
+   * Registers a callback that frees space on a full disk. {@link #requireSpace} calls it before
    * failing.
    *
    * @param delete deletes some expendable data; returns false if none is left
    */
-  default void whenFull(BooleanSupplier delete) {}
+  default void onDiskFull(BooleanSupplier delete) {}
 
   /**
    * A view of this directory that lets even large files use part of the reserved space. Use it for
    * files that ultimately free space, and for temporary files needed for reading.
    */
-  default Directory relief() throws IOException {
+  default Directory withReserveAccess() throws IOException {
     return this;
   }
 
   /** Space available for metadata: the free space plus the metadata reserve. */
-  default long metadataBytes() throws IOException {
+  default long usableMetadataBytes() throws IOException {
     return usableBytes();
   }
 
@@ -137,7 +137,7 @@ public interface Directory {
    *
    * @throws IllegalArgumentException if the name is invalid
    */
-  static String requireName(String name) {
+  static String requireValidName(String name) {
     if (name.isEmpty()
         || name.length() > NAME_CHARACTERS_MAX
         || name.startsWith(".")
@@ -155,10 +155,10 @@ public interface Directory {
    * or the complete new content. Writes a temporary file, syncs it, renames it and syncs the
    * directory. The new content is durable when this returns.
    */
-  default void publish(String name, byte[] content) throws IOException {
+  default void writeAtomically(String name, byte[] content) throws IOException {
     String temporary = name + ".tmp";
     delete(temporary);
-    try (AppendFile file = append(temporary)) {
+    try (AppendFile file = openForAppend(temporary)) {
       file.append(ByteBuffer.wrap(content));
       file.sync();
     }

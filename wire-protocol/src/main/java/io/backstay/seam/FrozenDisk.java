@@ -11,30 +11,30 @@ public interface FrozenDisk {
    * @param stamp equal for all disks that were frozen together, and different for any other moment.
    *     An interrupted backup resumes only with the same stamp
    */
-  record Moment(ChangeStamp stamp, Instant time) {}
+  record FreezeInfo(ChangeStamp stamp, Instant time) {}
 
   /** The areas that may have changed since an earlier moment. */
   @FunctionalInterface
-  interface Changes {
+  interface ChangedExtents {
     /**
      * The first position at or after {@code offset} that may have changed; the result may be
      * slightly too low. Returns the size of the disk if there are no more changes.
      */
-    long next(long offset);
+    long nextChangedOffset(long offset);
   }
 
   /** The disk as of this moment. Close the device after each read pass. */
   BlockDevice device();
 
   /** Empty if this moment cannot be reopened once the device is closed. */
-  default Optional<Moment> moment() {
+  default Optional<FreezeInfo> freezeInfo() {
     return Optional.empty();
   }
 
   /** Whether programs had flushed all completed work to the disk's files, as far as is known. */
   enum Consistency {
     UNKNOWN,
-    AS_AFTER_A_CRASH,
+    CRASH_CONSISTENT,
     COMPLETE,
     /** Another host may have written to the disk during the read without being detected. */
     MAY_BE_MIXED
@@ -51,13 +51,13 @@ public interface FrozenDisk {
   }
 
   /** The changes since an earlier moment. Empty if unknown, in which case all data is compared. */
-  default Optional<Changes> since(ChangeStamp earlier) {
+  default Optional<ChangedExtents> changesSince(ChangeStamp earlier) {
     return Optional.empty();
   }
 
   /** Called when this moment has become a restore point. The frozen disk is not read again. */
-  default void committed() {}
+  default void onCommitted() {}
 
   /** Called when no point will be made from this moment. */
-  default void abandoned() {}
+  default void onAbandoned() {}
 }

@@ -29,22 +29,22 @@ public final class PeriodicTask {
   }
 
   /** A wall-clock time for reports, with its monotonic time for measuring durations. */
-  private record Moment(Instant time, long nanos) {}
+  private record Timestamp(Instant time, long nanos) {}
 
-  private record Failing(Moment since, long lastNanos, String reason) {}
+  private record FailureStreak(Timestamp since, long lastNanos, String reason) {}
 
-  private final Time time;
+  private final Env env;
   private final String name;
   private final Supplier<Duration> interval;
   private final Body body;
-  private final Gate wakeUp;
+  private final WakeSignal wakeUp;
   private Optional<Duration> retryDelay = Optional.empty();
   private boolean mayRunLong;
   private long failures;
   private long nextLogNanos;
   private long idleSinceNanos;
-  private volatile Optional<Moment> running = Optional.empty();
-  private volatile Optional<Failing> failing = Optional.empty();
+  private volatile Optional<Timestamp> running = Optional.empty();
+  private volatile Optional<FailureStreak> failing = Optional.empty();
   private volatile Optional<Thread> thread = Optional.empty();
   private volatile boolean isStopped;
 
@@ -52,23 +52,23 @@ public final class PeriodicTask {
    * @param name completes the sentence "could not ...", such as "purge deleted data"
    * @param interval the pause between the end of a run and the start of the next
    */
-  public PeriodicTask(Time time, String name, Duration interval, Body body) {
-    this(time, name, () -> interval, body);
+  public PeriodicTask(Env env, String name, Duration interval, Body body) {
+    this(env, name, () -> interval, body);
   }
 
   /** For a task whose interval changes. The supplier is called before each pause. */
-  public PeriodicTask(Time time, String name, Supplier<Duration> interval, Body body) {
-    this.time = time;
+  public PeriodicTask(Env env, String name, Supplier<Duration> interval, Body body) {
+    this.env = env;
     this.name = name;
     this.interval = interval;
     this.body = body;
-    this.wakeUp = time.gate();
-    this.nextLogNanos = time.nanos();
+    this.wakeUp = env.newSignal();
+    this.nextLogNanos = env.nanoTime();
     this.idleSinceNanos = nextLogNanos;
   }
 
   /** Uses this pause instead of the interval after a failure. */
-  public PeriodicTask retryingAfter(Duration delay) {
+  public PeriodicTask withRetryDelay(Duration delay) {
     retryDelay = Optional.of(delay);
     return this;
   }
@@ -83,7 +83,7 @@ public final class PeriodicTask {
    * Starts a virtual thread. The first run is after one interval, unless {@link #wake} was called.
    */
   public PeriodicTask start() {
-    thread = Optional.of(time.fork(name, this::loop));
+    thread = Optional.of(env.fork(name, this::loop));
     return this;
   }
 
@@ -95,20 +95,20 @@ public final class PeriodicTask {
 
   /** Like {@link #start}, for a task that may block in the kernel, such as on a hung disk. */
   public PeriodicTask startOnPlatformThread() {
-    thread = Optional.of(time.forkPlatform(name, this::loop));
+    thread = Optional.of(env.forkPlatform(name, this::loop));
     return this;
   }
 
   /** Ends the current pause, or skips the next one if the task is running. */
   public void wake() {
-    wakeUp.open();
+    wakeUp.signal();
   }
 
   /** Prevents further runs. A run in progress continues. */
   public void stop() {
     isStopped = true;
-    wakeUp.open();
-    time.monitor().ifPresent(monitor -> monitor.remove(this));
+    wakeUp.signal();
+    env.taskMonitor().ifPresent(monitor -> monitor.remove(this));
   }
 
   /** Like {@link #stop}, but also interrupts a run in progress. */
@@ -132,7 +132,7 @@ public final class PeriodicTask {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      time.monitor().ifPresent(monitor -> monitor.remove(this));
+      env.taskMonitor().ifPresent(monitor -> monitor.remove(this));
     }
   }
 
@@ -141,11 +141,11 @@ public final class PeriodicTask {
    * last run. This lets one thread run several tasks that must not overlap.
    */
   public void runIfDue() throws InterruptedException {
-    if (time.nanos() - idleSinceNanos >= interval.get().toNanos()) run();
+    if (env.nanoTime() - idleSinceNanos >= interval.get().toNanos()) run();
   }
 
   private void run() throws InterruptedException {
-    time.monitor().ifPresent(monitor -> monitor.add(this));
+    env.taskMonitor().ifPresent(monitor -> monitor.add(this));
     running = Optional.of(now());
     try {
       body.run();
@@ -153,20 +153,22 @@ public final class PeriodicTask {
     } catch (InterruptedException e) {
       throw e;
     } catch (Exception | LinkageError | StackOverflowError | AssertionError e) {
-      failed(e);
+      recordFailure(e);
     } finally {
       running = Optional.empty();
-      idleSinceNanos = time.nanos();
+      idleSinceNanos = env.nanoTime();
     }
   }
 
-  private void failed(Throwable cause) {
-    Moment now = now();
+  private void recordFailure(Throwable cause) {
+    Timestamp now = now();
     failures++;
     failing =
         Optional.of(
-            new Failing(
-                failing.map(Failing::since).orElse(now), now.nanos(), TaskMonitor.reason(cause)));
+            new FailureStreak(
+                failing.map(FailureStreak::since).orElse(now),
+                now.nanos(),
+                TaskMonitor.reason(cause)));
     if (isStopped || now.nanos() - nextLogNanos < 0) return;
     nextLogNanos = now.nanos() + LOG_INTERVAL.toNanos();
     LOG.warn("could not {} (failure {}); retrying", name, failures, cause);
@@ -175,7 +177,7 @@ public final class PeriodicTask {
   /** Present if all runs have failed for a minute, or if the current run seems to hang. */
   Optional<TaskFailure> failure() {
     return running
-        .filter(start -> !mayRunLong && time.nanos() - start.nanos() >= HUNG_AFTER.toNanos())
+        .filter(start -> !mayRunLong && env.nanoTime() - start.nanos() >= HUNG_AFTER.toNanos())
         .map(start -> new TaskFailure(name, start.time(), "the attempt has not returned"))
         .or(() ->
             failing
@@ -183,7 +185,7 @@ public final class PeriodicTask {
                 .map(last -> new TaskFailure(name, last.since().time(), last.reason())));
   }
 
-  private Moment now() {
-    return new Moment(time.now(), time.nanos());
+  private Timestamp now() {
+    return new Timestamp(env.now(), env.nanoTime());
   }
 }

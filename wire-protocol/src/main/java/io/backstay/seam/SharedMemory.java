@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
  * zero when it is created.
  *
  * <p>All threads may use it, but must coordinate writes to the same bytes. Write order is preserved
- * if the process crashes: if a {@link #set} is visible, so are all earlier writes by the same
+ * if the process crashes: if a {@link #writeLong} is visible, so are all earlier writes by the same
  * thread.
  */
 public interface SharedMemory extends Closeable {
@@ -17,22 +17,22 @@ public interface SharedMemory extends Closeable {
   int sizeBytes();
 
   /** Copies the buffer's bytes from its position to its limit. Does not change the buffer. */
-  void put(int at, ByteBuffer from);
+  void put(int offset, ByteBuffer from);
 
   /**
    * A direct little-endian buffer over the same memory, with the same alignment as {@code at}. Use
-   * it only for reading, and write with {@link #put} and {@link #set}.
+   * it only for reading, and write with {@link #put} and {@link #writeLong}.
    */
-  ByteBuffer slice(int at, int lengthBytes);
+  ByteBuffer slice(int offset, int lengthBytes);
 
   /**
-   * Reads a long at an 8-byte-aligned offset. All writes before the matching {@link #set} are then
-   * visible.
+   * Reads a long at an 8-byte-aligned offset. All writes before the matching {@link #writeLong} are
+   * then visible.
    */
-  long get(int at);
+  long readLong(int offset);
 
   /** Writes a long at an 8-byte-aligned offset, ordered after this thread's earlier writes. */
-  void set(int at, long value);
+  void writeLong(int offset, long value);
 
   /** Does not delete the memory. Afterwards, neither this object nor its slices may be used. */
   @Override

@@ -31,7 +31,7 @@ public final class TaskMonitor {
     tasks.remove(task);
   }
 
-  synchronized void crashed(String thread, Throwable cause, Instant now) {
+  synchronized void recordCrash(String thread, Throwable cause, Instant now) {
     if (crashes.size() == REPORTED_MAX) crashes.removeFirst();
     crashes.add(new TaskFailure("finish the thread '%s'".formatted(thread), now, reason(cause)));
   }

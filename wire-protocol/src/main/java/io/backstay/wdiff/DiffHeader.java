@@ -1,6 +1,6 @@
 package io.backstay.wdiff;
 
-import io.backstay.wlog.Fields;
+import io.backstay.wlog.BufferFields;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.WalbChecksum;
 import java.nio.ByteBuffer;
@@ -20,7 +20,7 @@ import java.util.Objects;
  * </pre>
  *
  * <p>After the header, a sorted wdiff contains packs ({@link DiffPack}), and an indexed wdiff
- * contains payloads and an index ({@link IndexSuper}, {@link IndexRecord}).
+ * contains payloads and an index ({@link IndexFooter}, {@link IndexRecord}).
  */
 public record DiffHeader(Format format, SessionUuid uuid) {
   public static final int SIZE_BYTES = 32;
@@ -41,8 +41,8 @@ public record DiffHeader(Format format, SessionUuid uuid) {
 
   /** Writes 32 bytes at the buffer's position and advances it. */
   public void write(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, SIZE_BYTES);
-    Fields.zero(out, 0, SIZE_BYTES);
+    ByteBuffer out = BufferFields.nextSlice(into, SIZE_BYTES);
+    BufferFields.zero(out, 0, SIZE_BYTES);
     out.putShort(4, (short) VERSION).put(6, (byte) format.ordinal());
     uuid.write(out, 16);
     out.putInt(0, WalbChecksum.of(out, 0, SIZE_BYTES, 0));

@@ -1,6 +1,6 @@
 package io.backstay.wdiff;
 
-import io.backstay.wlog.Fields;
+import io.backstay.wlog.BufferFields;
 import io.backstay.wlog.WalbChecksum;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -67,49 +67,49 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
   }
 
   /** The result of reading a pack's header. */
-  public sealed interface Reading {
+  public sealed interface ReadResult {
     /** A valid header. The body was not checked. */
-    record Pack(DiffPack pack) implements Reading {}
+    record Pack(DiffPack pack) implements ReadResult {}
 
     /** The end of the wdiff. */
-    record End() implements Reading {}
+    record End() implements ReadResult {}
 
     /**
      * An invalid header.
      *
-     * @param found the check that failed
+     * @param reason the check that failed
      */
-    record Invalid(String found) implements Reading {}
+    record Invalid(String reason) implements ReadResult {}
   }
 
   /** Writes the header's 4096 bytes at the buffer's position and advances it. */
   public void write(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, HEADER_BYTES);
+    ByteBuffer out = BufferFields.nextSlice(into, HEADER_BYTES);
     out.putInt(0, 0).putShort(4, (short) records.size()).putShort(6, (short) 0);
     out.putInt(8, bodyBytes).putInt(12, 0);
-    for (int i = 0; i < records.size(); i++) records.get(i).write(out, recordAt(i));
-    Fields.zero(out, recordAt(records.size()), HEADER_BYTES);
+    for (int i = 0; i < records.size(); i++) records.get(i).write(out, recordOffset(i));
+    BufferFields.zero(out, recordOffset(records.size()), HEADER_BYTES);
     out.putInt(0, WalbChecksum.of(out, 0, HEADER_BYTES, 0));
   }
 
   /** Writes the last pack, which marks the end of a wdiff. */
   public static void writeEnd(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, HEADER_BYTES);
-    Fields.zero(out, 0, HEADER_BYTES);
+    ByteBuffer out = BufferFields.nextSlice(into, HEADER_BYTES);
+    BufferFields.zero(out, 0, HEADER_BYTES);
     out.put(6, (byte) END);
     out.putInt(0, WalbChecksum.of(out, 0, HEADER_BYTES, 0));
   }
 
   /** Reads 4096 bytes without advancing the buffer's position. */
-  public static Reading read(ByteBuffer from) {
+  public static ReadResult read(ByteBuffer from) {
     try {
       return readStrictly(from.slice(from.position(), HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN));
     } catch (MalformedDiffException e) {
-      return new Reading.Invalid(e.getMessage());
+      return new ReadResult.Invalid(e.getMessage());
     }
   }
 
-  private static Reading readStrictly(ByteBuffer in) throws MalformedDiffException {
+  private static ReadResult readStrictly(ByteBuffer in) throws MalformedDiffException {
     int left = WalbChecksum.of(in, 0, HEADER_BYTES, 0);
     if (left != 0)
       throw new MalformedDiffException(
@@ -124,11 +124,11 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
       throw new MalformedDiffException(
           "the last pack has %d records and a body of %s bytes, expected none"
               .formatted(count, Integer.toUnsignedString(bodyBytes)));
-    if (flags == END) return new Reading.End();
+    if (flags == END) return new ReadResult.End();
     if (count > RECORDS_MAX)
       throw new MalformedDiffException(
           "a pack has %d records, but the limit is %d".formatted(count, RECORDS_MAX));
-    return new Reading.Pack(read(in, count, bodyBytes));
+    return new ReadResult.Pack(read(in, count, bodyBytes));
   }
 
   private static DiffPack read(ByteBuffer in, int count, int bodyBytes)
@@ -137,7 +137,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     int dataOffset = 0;
     for (int i = 0; i < count; i++) {
       try {
-        DiffRecord record = DiffRecord.read(in, recordAt(i), dataOffset);
+        DiffRecord record = DiffRecord.read(in, recordOffset(i), dataOffset);
         records.add(record);
         dataOffset = Math.addExact(dataOffset, record.dataBytes());
       } catch (MalformedDiffException e) {
@@ -153,7 +153,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     }
   }
 
-  private static int recordAt(int index) {
+  private static int recordOffset(int index) {
     return RECORDS_AT + index * DiffRecord.SIZE_BYTES;
   }
 }

@@ -75,7 +75,7 @@ public record DiffRecord(
   }
 
   public DiffRecord {
-    String fault = fault(offsetSectors, sectors, kind, compression, dataBytes, checksum);
+    String fault = validationError(offsetSectors, sectors, kind, compression, dataBytes, checksum);
     if (fault != null) throw new IllegalArgumentException(fault);
     if (dataOffset < 0) throw new IllegalArgumentException("a payload at " + dataOffset);
   }
@@ -85,7 +85,7 @@ public record DiffRecord(
     return new DiffRecord(offsetSectors, sectors, kind, Compression.Type.NONE, dataOffset, 0, 0);
   }
 
-  private static String fault(
+  private static String validationError(
       long offsetSectors,
       int sectors,
       Kind kind,
@@ -121,17 +121,17 @@ public record DiffRecord(
   }
 
   /** Size of the uncompressed payload; 0 unless this is a normal record. */
-  public int rawBytes() {
+  public int uncompressedBytes() {
     return kind == Kind.NORMAL ? sectors * LogLayout.SECTOR_BYTES : 0;
   }
 
   /** Whether the buffer's remaining bytes match this record's stored payload. */
-  public boolean matches(ByteBuffer stored) {
+  public boolean matchesPayload(ByteBuffer stored) {
     return stored.remaining() == dataBytes && WalbChecksum.of(stored, 0) == checksum;
   }
 
   /** A copy of this record with a different payload position. */
-  public DiffRecord at(int newDataOffset) {
+  public DiffRecord withDataOffset(int newDataOffset) {
     return new DiffRecord(
         offsetSectors, sectors, kind, compression, newDataOffset, dataBytes, checksum);
   }
@@ -155,7 +155,7 @@ public record DiffRecord(
     Compression.Type compression = compression(in.get(at + 13));
     int dataBytes = in.getInt(at + 20);
     int checksum = in.getInt(at + 24);
-    String fault = fault(offsetSectors, sectors, kind, compression, dataBytes, checksum);
+    String fault = validationError(offsetSectors, sectors, kind, compression, dataBytes, checksum);
     if (fault != null) throw new MalformedDiffException(fault);
     // For a record without payload, walb stores an arbitrary value here.
     if (kind == Kind.NORMAL && in.getInt(at + 16) != dataOffset)

@@ -5,9 +5,9 @@ import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
+import io.backstay.model.LogSession;
 import io.backstay.model.Names;
 import io.backstay.model.Point;
-import io.backstay.model.Session;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Payload;
@@ -63,7 +63,7 @@ import java.util.zip.CRC32C;
 @RecordBuilder
 public record DiffSidecar(
     String volume,
-    Session session,
+    LogSession session,
     Snap from,
     Snap to,
     Cut begin,
@@ -76,8 +76,8 @@ public record DiffSidecar(
     Bytes packs,
     Bytes checksums,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> operation,
-    Point.Proof proof,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Table> table) {
+    Point.ConsistencyProof proof,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ChecksumTable> table) {
   public static final String SUFFIX = ".side";
   private static final int HEADER_BYTES = 20;
   private static final int BODY_BYTES_MAX = 16 << 20;
@@ -92,8 +92,8 @@ public record DiffSidecar(
    * @param at position of the table in the wdiff, a multiple of 64 KiB
    * @param packs number of packs in the wdiff
    */
-  public record Table(long at, int packs) {
-    public Table {
+  public record ChecksumTable(long at, int packs) {
+    public ChecksumTable {
       if (at <= 0 || at % Payload.CHECKSUM_BLOCK != 0 || packs < 0)
         throw new IllegalArgumentException(
             "invalid table at byte %d for %d packs".formatted(at, packs));
@@ -103,7 +103,7 @@ public record DiffSidecar(
   /** For a diff that was made from a log. */
   public DiffSidecar(
       String volume,
-      Session session,
+      LogSession session,
       Snap from,
       Snap to,
       Cut begin,
@@ -130,24 +130,24 @@ public record DiffSidecar(
         packs,
         checksums,
         Optional.empty(),
-        Point.Proof.FROZEN,
+        Point.ConsistencyProof.FROZEN,
         Optional.empty());
   }
 
   public DiffSidecar {
-    proof = Objects.requireNonNullElse(proof, Point.Proof.FROZEN);
-    Names.require("volume", volume);
+    proof = Objects.requireNonNullElse(proof, Point.ConsistencyProof.FROZEN);
+    Names.requireValid("volume", volume);
     Objects.requireNonNull(session, "session");
     Objects.requireNonNull(packs, "packs");
     cuts = List.copyOf(cuts);
     archives = List.copyOf(archives);
     if (cuts.isEmpty())
       throw new IllegalArgumentException("a diff of %s has no end cut".formatted(volume));
-    long tableAt = table.map(Table::at).orElse(0L);
-    if (table.isPresent() && fileBytes != tableAt + Integer.BYTES * blocks(tableAt))
+    long tableOffset = table.map(ChecksumTable::at).orElse(0L);
+    if (table.isPresent() && fileBytes != tableOffset + Integer.BYTES * blockCount(tableOffset))
       throw new IllegalArgumentException(
           "%s does not match a wdiff of %d bytes".formatted(table.get(), fileBytes));
-    if (fileBytes < 0 || checksums.size() != Integer.BYTES * blocks(fileBytes - tableAt))
+    if (fileBytes < 0 || checksums.size() != Integer.BYTES * blockCount(fileBytes - tableOffset))
       throw new IllegalArgumentException(
           "%d bytes of checksums do not match a wdiff of %d bytes"
               .formatted(checksums.size(), fileBytes));
@@ -166,7 +166,7 @@ public record DiffSidecar(
     }
   }
 
-  private static long blocks(long fileBytes) {
+  private static long blockCount(long fileBytes) {
     return (fileBytes + Payload.CHECKSUM_BLOCK - 1) / Payload.CHECKSUM_BLOCK;
   }
 
@@ -177,24 +177,24 @@ public record DiffSidecar(
    * fits between the listed ones in both log position and time. After a rollback, a storage server
    * reissues the same gids at a later time, so its cuts do not fit.
    */
-  public boolean has(Cut cut) {
+  public boolean containsCut(Cut cut) {
     Cut before = begin;
     for (Cut next : cuts) {
       if (before.gid() >= cut.gid()) break;
       if (next.gid() > cut.gid()) return !compared && precedes(before, cut) && precedes(cut, next);
       before = next;
     }
-    return before.gid() == cut.gid() && cut.hasMark(before.mark());
+    return before.gid() == cut.gid() && cut.hasFingerprint(before.fingerprint());
   }
 
   private static boolean precedes(Cut earlier, Cut later) {
     return earlier.session() == later.session()
         && earlier.lsid() <= later.lsid()
-        && !earlier.steady().isAfter(later.steady());
+        && !earlier.toSteadyTime().isAfter(later.toSteadyTime());
   }
 
   /** The part of this wdiff after {@code cut}, which may be any of its cuts except the last. */
-  public DiffSidecar behind(Cut cut) {
+  public DiffSidecar sliceAfter(Cut cut) {
     List<Cut> rest = cuts.stream().filter(later -> later.gid() > cut.gid()).toList();
     return DiffSidecarBuilder.builder(this)
         .from(Snap.clean(cut.gid()))
@@ -204,7 +204,7 @@ public record DiffSidecar(
   }
 
   /** The cut at which the diff ends. */
-  public Cut end() {
+  public Cut endCut() {
     return cuts.getLast();
   }
 
@@ -213,38 +213,38 @@ public record DiffSidecar(
    *
    * @param mergeable whether a merge may remove the diff's starting point
    */
-  public Diff diff(boolean mergeable) {
-    return new Diff(from, to, mergeable, compared, end().time());
+  public Diff toDiff(boolean mergeable) {
+    return new Diff(from, to, mergeable, compared, endCut().time());
   }
 
   /** The sidecar's file name, unique within a volume. */
   public String fileName() {
-    return name(session.number(), diff(true));
+    return fileNameOf(session.number(), toDiff(true));
   }
 
   /** The sidecar file name for a diff of the given session. */
-  public static String name(int session, Diff diff) {
+  public static String fileNameOf(int session, Diff diff) {
     return "%d-%s%s".formatted(session, diff.gids(), SUFFIX);
   }
 
   /** The gids in a sidecar's name, formatted as in {@link Diff#gids}; empty for any other name. */
-  public static Optional<String> gidsIn(String fileName) {
+  public static Optional<String> parseGids(String fileName) {
     Matcher name = NAME.matcher(fileName);
     return name.matches() ? Optional.of(name.group(2)) : Optional.empty();
   }
 
-  /** CRC32C of block i of the wdiff, counted from {@link #tableAt}. */
+  /** CRC32C of block i of the wdiff, counted from {@link #tableOffset}. */
   public int checksum(int block) {
     return checksums.view().order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES * block);
   }
 
   /** The offset in the wdiff where the part covered by {@link #checksums} starts. */
-  public long tableAt() {
-    return table.map(Table::at).orElse(0L);
+  public long tableOffset() {
+    return table.map(ChecksumTable::at).orElse(0L);
   }
 
   public int packCount() {
-    return table.map(Table::packs).orElse(packs.size() / Long.BYTES);
+    return table.map(ChecksumTable::packs).orElse(packs.size() / Long.BYTES);
   }
 
   public byte[] encode() {
@@ -252,7 +252,7 @@ public record DiffSidecar(
     if (body.length > BODY_BYTES_MAX)
       throw new IllegalArgumentException(
           "the sidecar of %s would have %d bytes; the limit is %d"
-              .formatted(diff(true), body.length, BODY_BYTES_MAX));
+              .formatted(toDiff(true), body.length, BODY_BYTES_MAX));
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + body.length).order(ByteOrder.LITTLE_ENDIAN);
     out.putLong(MAGIC).putInt(VERSION).putInt(body.length);
     out.putInt(crc(out.slice(0, 16), ByteBuffer.wrap(body))).put(body);
@@ -260,7 +260,7 @@ public record DiffSidecar(
   }
 
   /** Encodes the file's content: two copies of this sidecar. */
-  public byte[] encodeTwice() {
+  public byte[] encodeFile() {
     byte[] once = encode();
     return ByteBuffer.allocate(2 * once.length).put(once).put(once).array();
   }
@@ -271,7 +271,7 @@ public record DiffSidecar(
    * @param name file name, for error messages
    * @throws IOException if both copies are damaged
    */
-  public static DiffSidecar decodeTwice(String name, byte[] bytes) throws IOException {
+  public static DiffSidecar decodeFile(String name, byte[] bytes) throws IOException {
     int half = bytes.length / 2;
     try {
       return decode(name, Arrays.copyOf(bytes, half));
@@ -279,13 +279,13 @@ public record DiffSidecar(
       try {
         return decode(name, Arrays.copyOfRange(bytes, half, bytes.length));
       } catch (IOException second) {
-        return cutOff(name, bytes).orElseThrow(() -> first);
+        return tryDecode(name, bytes).orElseThrow(() -> first);
       }
     }
   }
 
   /** Decodes a truncated file, in which only the first copy may be left. */
-  private static Optional<DiffSidecar> cutOff(String name, byte[] bytes) {
+  private static Optional<DiffSidecar> tryDecode(String name, byte[] bytes) {
     try {
       return Optional.of(decode(name, bytes));
     } catch (IOException e) {
@@ -300,30 +300,30 @@ public record DiffSidecar(
   public static DiffSidecar decode(String name, byte[] bytes) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     if (bytes.length < HEADER_BYTES || in.getLong(0) != MAGIC)
-      throw damaged(name, "it is not a wdiff sidecar");
+      throw damagedError(name, "it is not a wdiff sidecar");
     if (in.getInt(8) != VERSION)
-      throw damaged(
+      throw damagedError(
           name,
           "its format version is %d, but this release reads version %d"
               .formatted(in.getInt(8), VERSION));
     int length = in.getInt(12);
     if (length != bytes.length - HEADER_BYTES)
-      throw damaged(
+      throw damagedError(
           name,
           "its body has %d bytes, but its header says %d"
               .formatted(bytes.length - HEADER_BYTES, length));
     if (in.getInt(16) != crc(in.slice(0, 16), in.slice(HEADER_BYTES, length)))
-      throw damaged(name, "its checksum is wrong");
+      throw damagedError(name, "its checksum is wrong");
     byte[] body = new byte[length];
     in.get(HEADER_BYTES, body);
     try {
       return Cbor.read(body, DiffSidecar.class);
     } catch (MalformedFrameException e) {
-      throw damaged(name, "its checksum is valid, but " + e.getMessage());
+      throw damagedError(name, "its checksum is valid, but " + e.getMessage());
     }
   }
 
-  private static IOException damaged(String name, String found) {
+  private static IOException damagedError(String name, String found) {
     return new IOException("%s: %s".formatted(name, found));
   }
 

@@ -2,7 +2,7 @@ package io.backstay.wdiff;
 
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffRecord.Kind;
-import io.backstay.wlog.Fields;
+import io.backstay.wlog.BufferFields;
 import io.backstay.wlog.WalbChecksum;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -28,9 +28,10 @@ import java.nio.ByteOrder;
  * </pre>
  *
  * @param offsetSectors position on the volume
- * @param data the part of a payload that holds this record's data; {@link Shown#NOTHING} for zeroes
+ * @param data the part of a payload that holds this record's data; {@link PayloadSlice#NONE} for
+ *     zeroes
  */
-public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data) {
+public record IndexRecord(long offsetSectors, int sectors, Kind kind, PayloadSlice data) {
   public static final int SIZE_BYTES = 48;
   private static final int OWN_CHECKSUM_AT = 44;
 
@@ -43,17 +44,17 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
    * @param payloadSectors length of the whole unpacked payload
    * @param checksum of the stored payload
    */
-  public record Shown(
+  public record PayloadSlice(
       Compression.Type compression,
       long fileOffset,
       int dataBytes,
       int fromSector,
       int payloadSectors,
       int checksum) {
-    public static final Shown NOTHING = new Shown(Compression.Type.NONE, 0, 0, 0, 0, 0);
+    public static final PayloadSlice NONE = new PayloadSlice(Compression.Type.NONE, 0, 0, 0, 0, 0);
 
     /** The whole payload, as a record of a sorted wdiff. */
-    public DiffRecord payload(long offsetSectors) {
+    public DiffRecord toDiffRecord(long offsetSectors) {
       return new DiffRecord(
           offsetSectors, payloadSectors, Kind.NORMAL, compression, 0, dataBytes, checksum);
     }
@@ -61,13 +62,13 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
 
   public IndexRecord {
     if (kind == Kind.NORMAL) requirePiece(sectors, data);
-    else if (!data.equals(Shown.NOTHING))
+    else if (!data.equals(PayloadSlice.NONE))
       throw new IllegalArgumentException("a %s record with a payload".formatted(kind));
     DiffRecord.withoutData(offsetSectors, sectors, Kind.DISCARD, 0);
   }
 
-  private static void requirePiece(int sectors, Shown data) {
-    data.payload(0);
+  private static void requirePiece(int sectors, PayloadSlice data) {
+    data.toDiffRecord(0);
     if (data.fileOffset() < DiffHeader.SIZE_BYTES
         || data.fromSector() < 0
         || data.fromSector() > data.payloadSectors() - sectors)
@@ -87,7 +88,7 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
 
   /** Writes 48 bytes at the buffer's position and advances it. */
   public void write(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, SIZE_BYTES);
+    ByteBuffer out = BufferFields.nextSlice(into, SIZE_BYTES);
     out.putLong(0, offsetSectors).putInt(8, sectors).put(12, (byte) kind.flags());
     out.put(13, (byte) data.compression().ordinal()).putShort(14, (short) 0);
     out.putLong(16, data.fileOffset()).putInt(24, data.dataBytes()).putInt(28, data.fromSector());
@@ -113,10 +114,10 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
     if (kind != Kind.NORMAL && !empty)
       throw new MalformedDiffException(
           "a %s record for sector %d must not have a payload".formatted(kind, in.getLong(0)));
-    Shown data =
+    PayloadSlice data =
         kind != Kind.NORMAL
-            ? Shown.NOTHING
-            : new Shown(
+            ? PayloadSlice.NONE
+            : new PayloadSlice(
                 DiffRecord.compression(in.get(13)),
                 in.getLong(16),
                 in.getInt(24),

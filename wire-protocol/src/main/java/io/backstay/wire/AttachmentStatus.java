@@ -45,7 +45,7 @@ public record AttachmentStatus(
   }
 
   /** Such as "/dev/backstay/db is mounted at /srv/db"; empty if nothing uses the device. */
-  public Optional<String> usage() {
+  public Optional<String> describeUse() {
     return users.isEmpty()
         ? Optional.empty()
         : Optional.of("%s is %s".formatted(path, String.join(" and ", users)));

@@ -21,7 +21,7 @@ public sealed interface BucketCommand extends Command.ForBuckets {
   /**
    * Find out which keys the copy at an address was made with. Answered by {@link Reply.BucketKeys}.
    */
-  record IdentifyBucket(BucketAddress address, Optional<BucketCredentials> credentials)
+  record FindBucketKeys(BucketAddress address, Optional<BucketCredentials> credentials)
       implements BucketCommand {}
 
   /**
@@ -31,7 +31,7 @@ public sealed interface BucketCommand extends Command.ForBuckets {
    * @param kitDigest changes only if the kit's content or passphrase does. The encrypted bytes
    *     differ every time
    */
-  record UseBuckets(List<BucketSettings> buckets, Bytes kit, String kitDigest)
+  record ConfigureBuckets(List<BucketSettings> buckets, Bytes kit, String kitDigest)
       implements BucketCommand {
     @Override
     public String toString() {
@@ -41,7 +41,7 @@ public sealed interface BucketCommand extends Command.ForBuckets {
 
   /**
    * Start the daily check of a bucket now. Answered at once by {@link Reply.Done}; the outcome
-   * appears in the {@link BucketFacts}.
+   * appears in the {@link BucketInfo}.
    *
    * @param acknowledge whether to stop reporting the objects that were hidden until now
    */

@@ -1,16 +1,16 @@
 package io.backstay.wire;
 
 import io.backstay.model.ActiveHost;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
-import io.backstay.model.Revocations;
+import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +19,7 @@ import java.util.Optional;
 /**
  * All records of the catalog, and how recent they are.
  *
- * @param mark the state of the catalog
+ * @param version the state of the catalog
  * @param confirmed when the catalog itself sent these records; in the past if they come from a
  *     stored copy
  * @param signed the signed records by volume, to be sent to servers unchanged
@@ -30,15 +30,15 @@ import java.util.Optional;
  * @param active see {@link Membership}
  */
 public record CatalogView(
-    CatalogMark mark,
+    CatalogVersion version,
     String group,
     Instant confirmed,
     List<ServerRecord> servers,
-    Map<String, ProtectionRecord> volumes,
-    Map<String, Signed> signed,
+    Map<String, VolumeRecord> volumes,
+    Map<String, SignedContent> signed,
     List<Reservation> reservations,
-    List<Signed> paths,
-    Revocations revocations,
+    List<SignedContent> paths,
+    RevocationList revocations,
     boolean isCopy,
     Optional<NodeList> nodes,
     Optional<ActiveHost> active) {
@@ -61,9 +61,9 @@ public record CatalogView(
   }
 
   /** These records, marked as a copy because the catalog is unreachable. */
-  public CatalogView asCopy() {
+  public CatalogView asCachedCopy() {
     return new CatalogView(
-        mark,
+        version,
         group,
         confirmed,
         servers,
@@ -82,13 +82,13 @@ public record CatalogView(
    * the volume, so it cannot prove that the volume does not exist. A copy therefore returns {@code
    * unreachable}.
    *
-   * @param refusal used if the records came from the catalog itself
+   * @param error used if the records came from the catalog itself
    */
-  public Refusal absent(Refusal refusal) {
-    if (!isCopy) return refusal;
-    return Refusal.of(RefusalCode.UNREACHABLE, "the catalog cannot be reached")
-        .attempted(refusal.attempted())
-        .found("%s, according to the catalog copy from %s".formatted(refusal.message(), confirmed))
+  public ErrorInfo notFoundError(ErrorInfo error) {
+    if (!isCopy) return error;
+    return ErrorInfo.of(ErrorCode.UNREACHABLE, "the catalog cannot be reached")
+        .attempted(error.attempted())
+        .found("%s, according to the catalog copy from %s".formatted(error.message(), confirmed))
         .next("check the servers with 'backstay status', then try again");
   }
 
@@ -98,7 +98,7 @@ public record CatalogView(
 
   /** The name of a server's host. For a server that was removed, returns the server's own name. */
   public String hostOf(String server) {
-    return server(server).map(ServerRecord::node).orElse(server);
+    return server(server).map(ServerRecord::host).orElse(server);
   }
 
   public List<ServerRecord> servers(Role role) {

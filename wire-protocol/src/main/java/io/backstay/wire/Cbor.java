@@ -15,8 +15,8 @@ import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import io.backstay.model.NodeList;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import java.io.IOException;
@@ -36,19 +36,19 @@ import java.util.Locale;
  * {@link Command.Unknown} (rule K7).
  */
 public final class Cbor {
-  private static final ObjectMapper CBOR = configured(CBORMapper.builder());
-  private static final ObjectMapper JSON = configured(JsonMapper.builder());
+  private static final ObjectMapper CBOR = configure(CBORMapper.builder());
+  private static final ObjectMapper JSON = configure(JsonMapper.builder());
 
   private Cbor() {}
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
-  private interface ByName {}
+  private interface TypeNameMixin {}
 
-  /** Like {@link ByName}, but subtypes from a newer release are read as unknown. */
+  /** Like {@link TypeNameMixin}, but subtypes from a newer release are read as unknown. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is", defaultImpl = Command.Unknown.class)
-  private interface CommandByName {}
+  private interface CommandTypeMixin {}
 
-  private static <M extends ObjectMapper, B extends MapperBuilder<M, B>> M configured(B builder) {
+  private static <M extends ObjectMapper, B extends MapperBuilder<M, B>> M configure(B builder) {
     builder
         .addModule(new JavaTimeModule())
         .addModule(new Jdk8Module())
@@ -58,28 +58,28 @@ public final class Cbor {
         .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
         .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_USING_DEFAULT_VALUE)
         .disable(MapperFeature.AUTO_DETECT_IS_GETTERS)
-        .addMixIn(Message.class, ByName.class)
-        .addMixIn(Reply.class, ByName.class)
-        .addMixIn(Command.class, CommandByName.class)
-        .addMixIn(Work.class, ByName.class)
-        .addMixIn(WorkResult.class, ByName.class);
+        .addMixIn(Message.class, TypeNameMixin.class)
+        .addMixIn(Reply.class, TypeNameMixin.class)
+        .addMixIn(Command.class, CommandTypeMixin.class)
+        .addMixIn(Work.class, TypeNameMixin.class)
+        .addMixIn(WorkResult.class, TypeNameMixin.class);
     for (Class<?> sealed :
         List.of(Message.class, Reply.class, Command.class, Work.class, WorkResult.class)) {
-      builder.registerSubtypes(cases(sealed).toArray(NamedType[]::new));
+      builder.registerSubtypes(subtypes(sealed).toArray(NamedType[]::new));
     }
     return builder.build();
   }
 
-  private static List<NamedType> cases(Class<?> sealed) {
+  private static List<NamedType> subtypes(Class<?> sealed) {
     List<NamedType> named = new ArrayList<>();
     for (Class<?> type : sealed.getPermittedSubclasses()) {
-      if (type.isSealed()) named.addAll(cases(type));
-      else named.add(new NamedType(type, kebab(type.getSimpleName())));
+      if (type.isSealed()) named.addAll(subtypes(type));
+      else named.add(new NamedType(type, toKebabCase(type.getSimpleName())));
     }
     return named.stream().distinct().toList();
   }
 
-  static String kebab(String camel) {
+  static String toKebabCase(String camel) {
     return camel.replaceAll("(?<=[a-z0-9])(?=[A-Z])", "-").toLowerCase(Locale.ROOT);
   }
 
@@ -114,12 +114,15 @@ public final class Cbor {
    * Decodes a signed protection record. Does not check the signature: a server that acts on the
    * record must use {@code io.backstay.authority} instead.
    */
-  public static ProtectionRecord volume(Signed signed) throws MalformedFrameException {
-    return read(signed.content().toArray(), ProtectionRecord.class);
+  public static VolumeRecord decodeVolumeRecord(SignedContent signed)
+      throws MalformedFrameException {
+    return read(signed.content().toArray(), VolumeRecord.class);
   }
 
-  /** Decodes a signed list of nodes. Like {@link #volume}, does not check the signature. */
-  public static NodeList nodes(Signed signed) throws MalformedFrameException {
+  /**
+   * Decodes a signed list of nodes. Like {@link #decodeVolumeRecord}, does not check the signature.
+   */
+  public static NodeList decodeNodeList(SignedContent signed) throws MalformedFrameException {
     return read(signed.content().toArray(), NodeList.class);
   }
 
@@ -130,7 +133,7 @@ public final class Cbor {
   }
 
   /** The JSON mapper for metadata files and outputs; uses the same conventions as CBOR. */
-  public static ObjectMapper json() {
+  public static ObjectMapper jsonMapper() {
     return JSON;
   }
 

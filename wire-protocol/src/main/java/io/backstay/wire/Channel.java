@@ -19,7 +19,7 @@ public interface Channel extends Closeable {
   }
 
   /** Human-readable address of the other end. */
-  default String remote() {
+  default String remoteAddress() {
     return peer().name();
   }
 

@@ -1,23 +1,23 @@
 package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveHost;
+import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.GivenCommand;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Names;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Pass;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.RunAction;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Timeline;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
 import java.nio.charset.StandardCharsets;
@@ -41,10 +41,10 @@ public sealed interface Command {
   /** Commands accepted by every server that manages volumes. */
   sealed interface ForOperations extends Command {}
 
-  /** Answered by {@link Reply.ServerFacts}. */
-  record Describe() implements Command {}
+  /** Answered by {@link Reply.ServerInfo}. */
+  record DescribeServer() implements Command {}
 
-  /** Answered by a worker with {@link Reply.WorkerFacts}. */
+  /** Answered by a worker with {@link Reply.WorkerInfo}. */
   record DescribeWorker() implements Command {}
 
   /**
@@ -66,32 +66,33 @@ public sealed interface Command {
    * @param operation original run id + "/" + step
    * @param epoch epoch of the run's reservation; 0 for work that takes a hold instead (restore,
    *     verify)
-   * @param asker the calling run. If the run was reset, a refused operation is started again
+   * @param requester the calling run. If the run was reset, a refused operation is started again
    */
-  record Start(String operation, String volume, long epoch, Work work, RequestingRun asker)
+  record StartOperation(
+      String operation, String volume, long epoch, Work work, RequestingRun requester)
       implements ForOperations {
 
     private static final char STEP = '/';
 
     /** The original run id at the beginning of an operation id. */
-    public static String runOf(String operation) {
+    public static String runIdOf(String operation) {
       int end = operation.indexOf(STEP);
       return end < 0 ? operation : operation.substring(0, end);
     }
 
     /** Starts an operation that belongs to no run. */
-    public Start(String operation, String volume, long epoch, Work work) {
-      this(operation, volume, epoch, work, RequestingRun.NOBODY);
+    public StartOperation(String operation, String volume, long epoch, Work work) {
+      this(operation, volume, epoch, work, RequestingRun.NONE);
     }
 
-    public Start {
+    public StartOperation {
       if (operation == null || operation.isBlank() || operation.length() > 200) {
         throw new IllegalArgumentException(
             "operation id is blank or longer than 200 characters: " + operation);
       }
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       Objects.requireNonNull(work, "work");
-      Objects.requireNonNull(asker, "asker");
+      Objects.requireNonNull(requester, "requester");
       if (epoch < 0)
         throw new IllegalArgumentException("epoch of " + operation + " is negative: " + epoch);
     }
@@ -101,10 +102,10 @@ public sealed interface Command {
    * Ask for an operation's progress, which counts as watching the operation (rule K3). Answered by
    * {@link Reply.Operation}.
    */
-  record Watch(String operation, String volume) implements ForOperations {}
+  record WatchOperation(String operation, String volume) implements ForOperations {}
 
-  /** Stop an operation cleanly, keeping its durable data. Answered like {@link Watch}. */
-  record Cancel(String operation, String volume) implements ForOperations {}
+  /** Stop an operation cleanly, keeping its durable data. Answered like {@link WatchOperation}. */
+  record CancelOperation(String operation, String volume) implements ForOperations {}
 
   /**
    * List the ledger, newest first. {@code run list} shows the ledger if Temporal is unreachable
@@ -112,9 +113,9 @@ public sealed interface Command {
    *
    * @param volume empty for all volumes
    */
-  record ListOperations(Optional<String> volume, Which which) implements ForOperations {
+  record ListOperations(Optional<String> volume, Filter filter) implements ForOperations {
     /** Server-side filter, because the ledgers of many volumes are too long for one reply. */
-    public enum Which {
+    public enum Filter {
       /** The newest 1,000 operations of any kind. */
       NEWEST,
       RUNNING,
@@ -125,16 +126,16 @@ public sealed interface Command {
     }
 
     public ListOperations {
-      which = Objects.requireNonNullElse(which, Which.NEWEST);
+      filter = Objects.requireNonNullElse(filter, Filter.NEWEST);
     }
 
     public ListOperations(Optional<String> volume) {
-      this(volume, Which.NEWEST);
+      this(volume, Filter.NEWEST);
     }
 
     /** For all volumes. */
-    public ListOperations(Which which) {
-      this(Optional.empty(), which);
+    public ListOperations(Filter filter) {
+      this(Optional.empty(), filter);
     }
   }
 
@@ -142,9 +143,9 @@ public sealed interface Command {
    * Ask for the newest record of a volume that this server has seen (rule M3). Answered by {@link
    * Reply.SignedRecord}, or refused as {@code unknown-volume}.
    */
-  record FindRecord(String volume) implements ForOperations {
-    public FindRecord {
-      Names.require("volume", volume);
+  record FindVolumeRecord(String volume) implements ForOperations {
+    public FindVolumeRecord {
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -169,15 +170,15 @@ public sealed interface Command {
   }
 
   /**
-   * Ask several questions about paths in one call (rule G9). Answered by {@link Reply.Answers}.
+   * Ask several questions about paths in one call (rule G9). Answered by {@link Reply.PathReplies}.
    *
-   * @param questions each one an {@link ExamineDevice} or a {@link FindOwnPlace}
+   * @param queries each one an {@link ExamineDevice} or a {@link FindDefaultPaths}
    */
-  record AskAboutPaths(List<Command> questions) implements Command {
-    public AskAboutPaths {
-      questions = List.copyOf(questions);
-      if (!questions.stream()
-          .allMatch(one -> one instanceof ExamineDevice || one instanceof FindOwnPlace))
+  record QueryPaths(List<Command> queries) implements Command {
+    public QueryPaths {
+      queries = List.copyOf(queries);
+      if (!queries.stream()
+          .allMatch(one -> one instanceof ExamineDevice || one instanceof FindDefaultPaths))
         throw new IllegalArgumentException("all queries must be about paths");
     }
   }
@@ -195,8 +196,8 @@ public sealed interface Command {
   }
 
   /** Store the group's newest encrypted recovery kit (rule N5). Answered by {@link Reply.Done}. */
-  record KeepKit(Bytes kit) implements Command {
-    public KeepKit {
+  record StoreKit(Bytes kit) implements Command {
+    public StoreKit {
       Objects.requireNonNull(kit, "kit");
     }
   }
@@ -205,7 +206,7 @@ public sealed interface Command {
    * Ask a server for its copy of the catalog, when the catalog is lost (rule U11). Answered by
    * {@link Reply.CopyOfCatalog}.
    */
-  record ReadCopy() implements Command {}
+  record ReadCatalogCopy() implements Command {}
 
   /**
    * Replace the list of authorized operators (rule N4), unless the new list is outdated. Answered
@@ -213,7 +214,7 @@ public sealed interface Command {
    *
    * @param operators a signed {@link io.backstay.model.OperatorList}
    */
-  record ChangeOperators(Signed operators) implements Command {
+  record ChangeOperators(SignedContent operators) implements Command {
     public ChangeOperators {
       Objects.requireNonNull(operators, "operators");
     }
@@ -221,30 +222,30 @@ public sealed interface Command {
 
   /**
    * List the most recent commands that operators ran on the server's host (rule N7). Answered by
-   * {@link Reply.GivenCommands}.
+   * {@link Reply.AuditEntries}.
    */
-  record ListGivenCommands(int newest) implements Command {}
+  record ListAuditEntries(int newest) implements Command {}
 
   /**
    * Record a command that an operator ran on a host without servers (rule N7). Answered by {@link
    * Reply.Done}.
    */
-  record AddGivenCommand(GivenCommand command) implements Command {
-    public AddGivenCommand {
+  record AddAuditEntry(AuditEntry command) implements Command {
+    public AddAuditEntry {
       Objects.requireNonNull(command, "command");
     }
   }
 
   /**
    * A heartbeat (rule N6). Sent to servers on other hosts, so that they can detect two hosts
-   * running the same server. Answered by {@link Reply.Done} or {@link Reply.OtherLives}.
+   * running the same server. Answered by {@link Reply.Done} or {@link Reply.DuplicateServer}.
    *
    * @param count increases with each heartbeat, so the clone that has run longer has the higher
    *     count
    * @param process random id, new at each start of the sender
    * @param seal authenticates count and process; creating or checking it requires the sender's key
    */
-  record SignOfLife(long count, String process, String seal) implements Command {}
+  record HostHeartbeat(long count, String process, String seal) implements Command {}
 
   // ---- storage
 
@@ -258,11 +259,11 @@ public sealed interface Command {
 
   /**
    * Ask which default data and log paths the storage server would use for this volume name.
-   * Answered by {@link Reply.OwnPlace}.
+   * Answered by {@link Reply.DefaultPaths}.
    */
-  record FindOwnPlace(String volume) implements Command {
-    public FindOwnPlace {
-      Names.require("volume", volume);
+  record FindDefaultPaths(String volume) implements Command {
+    public FindDefaultPaths {
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -280,14 +281,14 @@ public sealed interface Command {
    */
   record TakeSnapshot(String volume, Optional<String> label) implements ForLoggedVolume {
     public TakeSnapshot {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
   /** Disconnect all clients, and do not serve the volume until it is started again. */
   record StopVolume(String volume) implements ForLoggedVolume {
     public StopVolume {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -297,14 +298,14 @@ public sealed interface Command {
    */
   record AttachVolume(String volume) implements ForLoggedVolume {
     public AttachVolume {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
   /** Resume serving a stopped volume. */
   record StartVolume(String volume) implements ForLoggedVolume {
     public StartVolume {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -316,14 +317,14 @@ public sealed interface Command {
    */
   record ResetVolume(String volume, int session) implements ForLoggedVolume {
     public ResetVolume {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
   /** Serve the volume with the remaining data, even though its newest writes are lost (rule L2). */
   record AcceptLoss(String volume) implements ForLoggedVolume {
     public AcceptLoss {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -336,27 +337,27 @@ public sealed interface Command {
   }
 
   /** Commands that compare the bytes of a volume. */
-  sealed interface Comparing extends BetweenServers
-      permits FindLastWrites, FindNewestCut, HashRanges, HashSource, ReadBlocks {}
+  sealed interface ForComparison extends BetweenServers
+      permits FindLastWrites, FindNewestCut, ComputeRangeHashes, ComputeSourceHashes, ReadBlocks {}
 
   /** Commands that act on a dqlite node's directory on the storage server's host. */
   sealed interface ForDqlite extends Command permits DqliteCommand {}
 
   /** Commands that concern the virtual machines on the storage server's host. */
-  sealed interface ForMachines extends Command permits MachineCommand {}
+  sealed interface ForVms extends Command permits VmCommand {}
 
   /** Commands by which a storage server reads a virtual machine's points from an archive. */
-  sealed interface ForBorrowers extends Command permits BorrowCommand {}
+  sealed interface ForRemoteRead extends Command permits RemoteReadCommand {}
 
   /** The steps of one snapshot of several volumes. */
-  sealed interface ForCommonSnapshot extends Command permits CommonCommand {}
+  sealed interface ForCommonSnapshot extends Command permits CommonSnapshotCommand {}
 
   // ---- storage and proxy
 
   /** Retry all failed transfers of the volume now. Answered by {@link Reply.Done}. */
   record Kick(String volume) implements Command {
     public Kick {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -387,7 +388,7 @@ public sealed interface Command {
 
   /**
    * Ask which points a policy would keep, and why (rule T4). Changes nothing. Answered by {@link
-   * Reply.Fates}.
+   * Reply.RemovalDecisionList}.
    *
    * @param policy a policy to evaluate in isolation; empty to ask what the next run would do
    * @param shared the policy that the next run would apply if the volume has none of its own
@@ -407,7 +408,7 @@ public sealed interface Command {
 
   /**
    * Ask which points a merge or an apply would remove. Changes nothing. Answered by {@link
-   * Reply.Fates}, or refused with the error that the work would get.
+   * Reply.RemovalDecisionList}, or refused with the error that the work would get.
    *
    * @param work the work, without a grant
    * @param fromGid first point to include in the reply
@@ -431,14 +432,14 @@ public sealed interface Command {
       Long fromGid,
       Long toGid,
       Integer newest,
-      Only only,
+      Filter only,
       Optional<String> label,
       Optional<Instant> around)
       implements BetweenServers {
     /** Maximum number of commands in one reply. */
     public static final int POINTS_MAX = 2000;
 
-    public enum Only {
+    public enum Filter {
       ANY,
       /** Points that a user requested. */
       EXPLICIT,
@@ -450,34 +451,34 @@ public sealed interface Command {
     }
 
     public ListPoints(String volume, long fromGid, int newest) {
-      this(volume, fromGid, null, newest, Only.ANY, Optional.empty(), Optional.empty());
+      this(volume, fromGid, null, newest, Filter.ANY, Optional.empty(), Optional.empty());
     }
 
     public ListPoints {
       fromGid = Objects.requireNonNullElse(fromGid, 0L);
       toGid = Objects.requireNonNullElse(toGid, Long.MAX_VALUE);
       newest = Objects.requireNonNullElse(newest, 0);
-      only = Objects.requireNonNullElse(only, Only.ANY);
+      only = Objects.requireNonNullElse(only, Filter.ANY);
     }
 
     /** Asks for the point with this gid. */
     public static ListPoints of(String volume, long gid) {
-      return new ListPoints(volume, gid, 0).upTo(gid);
+      return new ListPoints(volume, gid, 0).upToGid(gid);
     }
 
     public static ListPoints around(String volume, Instant time) {
-      return new ListPoints(volume, 0L, null, 0, Only.ANY, Optional.empty(), Optional.of(time));
+      return new ListPoints(volume, 0L, null, 0, Filter.ANY, Optional.empty(), Optional.of(time));
     }
 
-    public ListPoints upTo(long gid) {
+    public ListPoints upToGid(long gid) {
       return new ListPoints(volume, fromGid, gid, newest, only, label, around);
     }
 
-    public ListPoints only(Only which) {
-      return new ListPoints(volume, fromGid, toGid, newest, which, label, around);
+    public ListPoints only(Filter filter) {
+      return new ListPoints(volume, fromGid, toGid, newest, filter, label, around);
     }
 
-    public ListPoints labelled(String text) {
+    public ListPoints withLabel(String text) {
       return new ListPoints(volume, fromGid, toGid, newest, only, Optional.of(text), around);
     }
 
@@ -501,7 +502,7 @@ public sealed interface Command {
      * @param candidates oldest first; at least the points between the two gids
      * @param count the number of all points of the volume
      */
-    public Reply.Points page(List<Point> candidates, int count) {
+    public Reply.Points selectPage(List<Point> candidates, int count) {
       boolean isBackwards = newest > 0;
       int wanted = isBackwards ? Math.min(newest, POINTS_MAX) : POINTS_MAX;
       List<Point> found =
@@ -513,7 +514,7 @@ public sealed interface Command {
     }
 
     /** The request for the next page, if any. Applies only when listing from the oldest point. */
-    public Optional<ListPoints> next(Reply.Points page) {
+    public Optional<ListPoints> nextPage(Reply.Points page) {
       if (!page.more() || page.points().isEmpty()) return Optional.empty();
       long last = page.points().getLast().gid();
       if (last < fromGid)
@@ -527,7 +528,7 @@ public sealed interface Command {
   /**
    * Storage to archive, before a new session of a volume's log begins (rule M2): from then on, the
    * archive accepts diffs of this session, even after a restart. Answered by {@link
-   * Reply.SessionAgreed}. A repeated request with the same uuid refers to the same session.
+   * Reply.SessionNegotiated}. A repeated request with the same uuid refers to the same session.
    *
    * @param operation id of the backup: original run id + "/" + step
    * @param epoch epoch of the run's reservation (rule K2)
@@ -535,7 +536,7 @@ public sealed interface Command {
    * @param firstGidMin minimum for the first gid; greater than every gid that the sender has
    *     assigned
    */
-  record AgreeSession(
+  record NegotiateSession(
       String operation,
       String volume,
       long epoch,
@@ -543,9 +544,9 @@ public sealed interface Command {
       int numberMin,
       long firstGidMin)
       implements BetweenServers {
-    public AgreeSession {
+    public NegotiateSession {
       Objects.requireNonNull(operation, "operation");
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       Objects.requireNonNull(uuid, "uuid");
     }
   }
@@ -556,7 +557,7 @@ public sealed interface Command {
    */
   record UndeletePoint(String volume, long gid) implements Command {
     public UndeletePoint {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -568,7 +569,7 @@ public sealed interface Command {
    */
   record KeepSnapshot(String volume, long gid, boolean kept) implements Command {
     public KeepSnapshot {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
     }
   }
 
@@ -582,8 +583,8 @@ public sealed interface Command {
    */
   record OpenExport(String volume, long gid, String name, boolean writable) implements Command {
     public OpenExport {
-      Names.require("volume", volume);
-      Names.require("volume", name);
+      Names.requireValid("volume", volume);
+      Names.requireValid("volume", name);
     }
   }
 
@@ -602,17 +603,17 @@ public sealed interface Command {
 
   /**
    * Summarise the points of a volume in a span of time (rule W8). Answered by {@link
-   * Reply.SummedUp}.
+   * Reply.PointTimeline}.
    *
    * @param from empty for the oldest point
    * @param to exclusive; empty for now
    * @param steps the maximum number of steps
    * @param maxGap backup counts as continuous if each write reaches a point within this time
    */
-  record SumUpPoints(
+  record SummarizePoints(
       String volume, Optional<Instant> from, Optional<Instant> to, int steps, Duration maxGap)
       implements BetweenServers {
-    public SumUpPoints {
+    public SummarizePoints {
       Objects.requireNonNull(maxGap, "maxGap");
       if (steps < 1 || steps > Timeline.STEPS_MAX)
         throw new IllegalArgumentException(
@@ -624,8 +625,9 @@ public sealed interface Command {
 
   /**
    * Outline the points of all volumes in a span of time (rule W8). Answered by {@link
-   * Reply.Outlines}, with one character for each step: 'x' if continuous backup was interrupted,
-   * otherwise '=' if consecutive cuts are kept, '|' for single points, and '.' for none.
+   * Reply.PointOutlines}, with one character for each step: 'x' if continuous backup was
+   * interrupted, otherwise '=' if consecutive cuts are kept, '|' for single points, and '.' for
+   * none.
    */
   record OutlinePoints(Instant from, Instant to) implements Command {
     public static final int STEPS = 96;
@@ -639,7 +641,7 @@ public sealed interface Command {
 
   /**
    * What a worker does for a gateway, which has no access to Temporal (rules W10, W11). Answered by
-   * {@link Reply.Document}.
+   * {@link Reply.JsonDocument}.
    */
   sealed interface ForConsole extends Command {}
 
@@ -653,7 +655,7 @@ public sealed interface Command {
     public static final int LIMIT_MAX = 1000;
 
     public ListRuns {
-      volume.ifPresent(name -> Names.require("volume", name));
+      volume.ifPresent(name -> Names.requireValid("volume", name));
       if (limit < 1 || limit > LIMIT_MAX)
         throw new IllegalArgumentException("the limit must be between 1 and " + LIMIT_MAX);
     }
@@ -686,12 +688,12 @@ public sealed interface Command {
    *
    * @param gid the point to verify or restore; empty for the newest
    */
-  record StartRun(Signed pass, String volume, RunAction action, Optional<Long> gid)
+  record StartRun(SignedContent token, String volume, RunAction action, Optional<Long> gid)
       implements ForConsole {
     public StartRun {
-      Objects.requireNonNull(pass, "pass");
+      Objects.requireNonNull(token, "token");
       // The names of quarantined copies would get around the limit on runs per volume.
-      Names.requireNew("volume", volume);
+      Names.requireValidNew("volume", volume);
       if (action == null)
         throw new IllegalArgumentException(
             "the action must be backup, snapshot, verify, rehearsal or restore");
@@ -731,14 +733,14 @@ public sealed interface Command {
   sealed interface ForNode extends Command {}
 
   /**
-   * Answered by {@link NodeFacts}.
+   * Answered by {@link NodeInfo}.
    *
-   * @param details whether to include {@link NodeFacts.Details}, which takes a pass over the state
+   * @param details whether to include {@link NodeInfo.Details}, which takes a pass over the state
    */
   record DescribeNode(boolean details) implements ForNode {}
 
   /**
-   * One of Raft's calls between nodes (rule C5). Answered by {@link Reply.RaftAnswer}.
+   * One of Raft's calls between nodes (rule C5). Answered by {@link Reply.RaftResponse}.
    *
    * @param request the request of Apache Ratis, in Protocol Buffers format
    */
@@ -784,14 +786,14 @@ public sealed interface Command {
    * @param proof the catalog's signature for that state. Without it, the catalog ignores any claim
    *     of a newer state (rule U9)
    * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the caller's copy. If the
-   *     catalog's hash is the same, the catalog replies with {@link Reply.SameVolumes}
+   *     catalog's hash is the same, the catalog replies with {@link Reply.VolumesUnchanged}
    */
   record ReadCatalog(
-      Optional<CatalogMark> known,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
+      Optional<CatalogVersion> known,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> proof,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> volumes)
       implements ForCatalog {
-    public ReadCatalog(Optional<CatalogMark> known, Optional<Signed> proof) {
+    public ReadCatalog(Optional<CatalogVersion> known, Optional<SignedContent> proof) {
       this(known, proof, Optional.empty());
     }
 
@@ -825,7 +827,7 @@ public sealed interface Command {
    *
    * @param nodes a {@link io.backstay.model.NodeList}, signed by an operator
    */
-  record ChangeNodes(Signed nodes) implements ForCatalog {
+  record ChangeNodes(SignedContent nodes) implements ForCatalog {
     public ChangeNodes {
       Objects.requireNonNull(nodes, "nodes");
     }
@@ -835,8 +837,8 @@ public sealed interface Command {
    * Name the active host (rule C12). Refused unless the generation is the stored one plus 1, or 0
    * if none is stored. Answered by {@link Reply.Done}.
    */
-  record Activate(ActiveHost active) implements ForCatalog {
-    public Activate {
+  record SetActiveHost(ActiveHost active) implements ForCatalog {
+    public SetActiveHost {
       Objects.requireNonNull(active, "active");
     }
   }
@@ -858,7 +860,7 @@ public sealed interface Command {
   record CancelRun(String workflowId) implements ForCatalog {}
 
   /** Remove a run that has ended. Idempotent. Answered by {@link Reply.Done}. */
-  record ForgetRun(String originalRunId) implements ForCatalog {}
+  record RemoveRun(String originalRunId) implements ForCatalog {}
 
   /** Answered by {@link Reply.OpenRuns}. */
   record ListOpenRuns() implements ForCatalog {}
@@ -879,7 +881,7 @@ public sealed interface Command {
    * Store the record of a volume and sign it; needs the volume's current reservation (rule K2). The
    * record's version must be the stored one plus 1. Answered by {@link Reply.SignedRecord}.
    */
-  record WriteProtection(long epoch, ProtectionRecord record) implements ForCatalog {}
+  record WriteVolumeRecord(long epoch, VolumeRecord record) implements ForCatalog {}
 
   /**
    * Register a volume that exists on servers but is missing from the catalog. Its record gets a
@@ -888,10 +890,10 @@ public sealed interface Command {
    * @param record the newest record on any server
    * @param epoch the highest epoch that any server has seen for this volume
    */
-  record AdoptVolume(ProtectionRecord record, long epoch) implements ForCatalog {}
+  record AdoptVolume(VolumeRecord record, long epoch) implements ForCatalog {}
 
   /** Delete a volume's record; needs the current reservation. The epoch counter is not reset. */
-  record RemoveProtection(long epoch, String volume) implements ForCatalog {}
+  record RemoveVolumeRecord(long epoch, String volume) implements ForCatalog {}
 
   /**
    * Reserve the volume (rule K2). A repeated request with the same workflow, original run and
@@ -901,7 +903,7 @@ public sealed interface Command {
    * @param supersedes epoch of a reservation whose run is known to have finished; if that
    *     reservation still exists, it is replaced
    */
-  record Reserve(
+  record ReserveVolume(
       String volume,
       OperationKind operation,
       String workflowId,
@@ -911,29 +913,29 @@ public sealed interface Command {
       implements ForCatalog {}
 
   /** Release a reservation. Idempotent; a reservation with a different epoch is kept. */
-  record Release(String volume, long epoch) implements ForCatalog {}
+  record ReleaseReservation(String volume, long epoch) implements ForCatalog {}
 
   /**
-   * Mark a destructive run as finished. The run gets no new reservation, and {@link MayDestroy} is
-   * refused, even if an older copy of Temporal's database resumes the run (rule K11). Existing
-   * reservations remain until they are released. Idempotent.
+   * Mark a destructive run as finished. The run gets no new reservation, and {@link
+   * CheckDestroyAllowed} is refused, even if an older copy of Temporal's database resumes the run
+   * (rule K11). Existing reservations remain until they are released. Idempotent.
    */
   record EndRun(String originalRunId) implements ForCatalog {}
 
   /**
-   * Queue a {@link Cancel} in the catalog while the operation's server is down (rule G6). The
-   * catalog keeps the cancellation for as long as it keeps finished runs. Idempotent. Answered by
-   * {@link Reply.Done}.
+   * Queue a {@link CancelOperation} in the catalog while the operation's server is down (rule G6).
+   * The catalog keeps the cancellation for as long as it keeps finished runs. Idempotent. Answered
+   * by {@link Reply.Done}.
    *
    * @param runId the cancelling run; after a reset, another run may repeat the operation
    */
-  record LeaveCancel(String operation, String runId) implements ForCatalog {}
+  record QueueCancel(String operation, String runId) implements ForCatalog {}
 
   /**
    * Sent by a server before it resumes an operation. Refused with {@code cancelled} if there was a
-   * matching {@link LeaveCancel}, otherwise answered by {@link Reply.Done}.
+   * matching {@link QueueCancel}, otherwise answered by {@link Reply.Done}.
    */
-  record MayResume(String operation, String runId) implements ForCatalog {}
+  record CheckResumeAllowed(String operation, String runId) implements ForCatalog {}
 
   /**
    * Store an operator's permission for an open run to destroy data (rule U3). It is kept until the
@@ -941,7 +943,7 @@ public sealed interface Command {
    *
    * @param grant a {@link io.backstay.model.Grant}, which names the run
    */
-  record DepositGrant(Signed grant) implements ForCatalog {}
+  record StoreGrant(SignedContent grant) implements ForCatalog {}
 
   /**
    * Store an operator's permission for servers to use certain paths for a volume (rule U2).
@@ -949,33 +951,33 @@ public sealed interface Command {
    *
    * @param permission a {@link io.backstay.model.PathPermission}
    */
-  record PermitPaths(Signed permission) implements ForCatalog {}
+  record PermitPaths(SignedContent permission) implements ForCatalog {}
 
   /**
    * After a dqlite cluster is recovered, revoke the permission to use its directories. Does not
    * affect volumes: they keep their paths until cleared. Idempotent. Answered by {@link
    * Reply.Done}.
    */
-  record WithdrawPaths(String cluster) implements ForCatalog {
-    public WithdrawPaths {
-      Names.require("cluster", cluster);
+  record RevokePaths(String cluster) implements ForCatalog {
+    public RevokePaths {
+      Names.requireValid("cluster", cluster);
     }
   }
 
   /**
-   * Record that a {@link io.backstay.model.Pass} is in use (rule W2). Answered by {@link
+   * Record that a {@link io.backstay.model.AccessToken} is in use (rule W2). Answered by {@link
    * Reply.Done}. Refused as {@code already-exists} the second time, so that a link works only once.
    */
-  record RecordPass(Signed pass) implements ForCatalog {
-    public RecordPass {
-      Objects.requireNonNull(pass, "pass");
+  record RegisterToken(SignedContent token) implements ForCatalog {
+    public RegisterToken {
+      Objects.requireNonNull(token, "token");
     }
   }
 
   /** Revoke a pass because its holder signs out. Idempotent. Answered by {@link Reply.Done}. */
-  record EndPass(Signed pass) implements ForCatalog {
-    public EndPass {
-      Objects.requireNonNull(pass, "pass");
+  record SignOut(SignedContent token) implements ForCatalog {
+    public SignOut {
+      Objects.requireNonNull(token, "token");
     }
   }
 
@@ -984,16 +986,17 @@ public sealed interface Command {
    *
    * @param id the id of a pass, or a name for all its passes; empty for all passes issued so far
    */
-  record RevokePasses(Optional<String> id) implements ForCatalog {
-    public RevokePasses {
-      id.filter(given -> !Pass.isId(given)).ifPresent(name -> Names.require("pass", name));
+  record RevokeTokens(Optional<String> id) implements ForCatalog {
+    public RevokeTokens {
+      id.filter(given -> !AccessToken.isValidId(given))
+          .ifPresent(name -> Names.requireValid("pass", name));
     }
   }
 
-  /** List the recorded passes that are still valid. Answered by {@link Reply.Passes}. */
-  record ListPasses() implements ForCatalog {}
+  /** List the recorded passes that are still valid. Answered by {@link Reply.Tokens}. */
+  record ListTokens() implements ForCatalog {}
 
-  /** Fetch an operator's grant for a run. Answered by {@link Reply.Granted}. */
+  /** Fetch an operator's grant for a run. Answered by {@link Reply.GrantLookup}. */
   record FindGrant(String originalRunId) implements ForCatalog {}
 
   /**
@@ -1009,7 +1012,7 @@ public sealed interface Command {
    * @param clock the server's current time, if points are removed because of their age; it is
    *     compared with the catalog's clock (rule T3)
    */
-  record MayDestroy(
+  record CheckDestroyAllowed(
       String volume,
       OperationKind operation,
       String originalRunId,
@@ -1017,13 +1020,13 @@ public sealed interface Command {
       Instant granted,
       Instant clock)
       implements ForCatalog {
-    public MayDestroy(
+    public CheckDestroyAllowed(
         String volume, OperationKind operation, String originalRunId, long epoch, Instant granted) {
       this(volume, operation, originalRunId, epoch, granted, null);
     }
 
-    public MayDestroy {
-      Names.require("volume", volume);
+    public CheckDestroyAllowed {
+      Names.requireValid("volume", volume);
       Objects.requireNonNull(operation, "operation");
       Objects.requireNonNull(originalRunId, "originalRunId");
     }

@@ -2,13 +2,13 @@ package io.backstay.wire;
 
 import io.backstay.model.Bytes;
 import io.backstay.model.Names;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The steps that each host performs to recover a dqlite cluster (rule P22): see {@code NodeHome}.
- * Paths are absolute. All commands are idempotent.
+ * The steps that each host performs to recover a dqlite cluster (rule P22): see {@code
+ * NodeDirectory}. Paths are absolute. All commands are idempotent.
  */
 public sealed interface DqliteCommand extends Command.ForDqlite {
   /** Maximum number of file bytes that one command transfers. */
@@ -20,7 +20,7 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
   /** Answered by {@link Reply.DqliteFound}; refused while a node is running in the directory. */
   record FindDqlite(String path) implements DqliteCommand {}
 
-  /** Answered by {@link Reply.DqlitePart}, which is empty at the end of the file. */
+  /** Answered by {@link Reply.DqliteChunk}, which is empty at the end of the file. */
   record ReadDqlite(String path, String file, long offset) implements DqliteCommand {}
 
   /**
@@ -31,7 +31,7 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
   record WriteDqlite(String path, String run, String file, long offset, Bytes bytes)
       implements DqliteCommand {
     public WriteDqlite {
-      Names.require("run", run);
+      Names.requireValid("run", run);
     }
   }
 
@@ -42,10 +42,10 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
    * @param originalRunId original run id of the recovery
    * @param grant an operator's grant for exactly this exchange
    */
-  record PutAsideDqlite(
-      DqliteExchange exchange, int node, String originalRunId, Optional<Signed> grant)
+  record QuarantineDqlite(
+      DqliteSwapPlan exchange, int node, String originalRunId, Optional<SignedContent> grant)
       implements DqliteCommand {
-    public PutAsideDqlite {
+    public QuarantineDqlite {
       Objects.requireNonNull(exchange, "exchange");
       Objects.checkIndex(node, exchange.nodes().size());
     }
@@ -62,14 +62,14 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
    */
   record InstallDqlite(String path, String run) implements DqliteCommand {
     public InstallDqlite {
-      Names.require("run", run);
+      Names.requireValid("run", run);
     }
   }
 
   /** Restores the node's old directory. Answered by {@link Reply.Done}. */
-  record PutBackDqlite(String path, String run) implements DqliteCommand {
-    public PutBackDqlite {
-      Names.require("run", run);
+  record RollBackDqlite(String path, String run) implements DqliteCommand {
+    public RollBackDqlite {
+      Names.requireValid("run", run);
     }
   }
 }

@@ -5,10 +5,10 @@ import io.backstay.model.Names;
 /**
  * Storage to archive: find blocks that were written shortly before the archive's newest point.
  * After losing its log, a storage server uses these blocks to check whether its data is older than
- * the backups (rule P3). Answered by {@link LastWritten}.
+ * the backups (rule P3). Answered by {@link LastWritesReply}.
  */
-public record FindLastWrites(String volume) implements Command.Comparing {
+public record FindLastWrites(String volume) implements Command.ForComparison {
   public FindLastWrites {
-    Names.require("volume", volume);
+    Names.requireValid("volume", volume);
   }
 }

@@ -22,19 +22,20 @@ import java.util.zip.CRC32C;
  * <p>The first 16 bytes show whether a frame is invalid or too large. Such a frame is rejected, so
  * a peer can never tie up more memory than one maximum-size frame (rule K7).
  *
- * <p>A header with h = 0 and p = 0 is an empty frame, the {@linkplain #keepAlive() keep-alive}. The
- * transport uses this frame to check that the peer is alive, and does not deliver it.
+ * <p>A header with h = 0 and p = 0 is an empty frame, the {@linkplain #keepAliveFrame()
+ * keep-alive}. The transport uses this frame to check that the peer is alive, and does not deliver
+ * it.
  */
 public final class FrameCodec {
   public static final int HEADER_BYTES = 16;
 
-  /** Larger requests and replies are split: see {@link LongMessages}. */
+  /** Larger requests and replies are split: see {@link MultipartMessages}. */
   public static final int HEAD_BYTES_MAX = 1024 * 1024;
 
   private static final int MAGIC = 'B' | 'K' << 8 | 'S' << 16 | '1' << 24;
 
   private static final int KEEP_ALIVE_CHECKSUM =
-      keepAlive().order(ByteOrder.LITTLE_ENDIAN).getInt(12);
+      keepAliveFrame().order(ByteOrder.LITTLE_ENDIAN).getInt(12);
 
   private FrameCodec() {}
 
@@ -51,7 +52,7 @@ public final class FrameCodec {
   public record Header(int headBytes, int payloadBytes, int checksum) {
     /** Bytes between the header and the payload. */
     public int prefixBytes() {
-      return headBytes + 4 * Payload.blocks(payloadBytes);
+      return headBytes + 4 * Payload.blockCount(payloadBytes);
     }
 
     /** Whether this is an empty frame, consisting of the header only. */
@@ -61,7 +62,7 @@ public final class FrameCodec {
   }
 
   /** The empty frame. */
-  public static ByteBuffer keepAlive() {
+  public static ByteBuffer keepAliveFrame() {
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     out.putInt(MAGIC).putInt(0).putInt(0).putInt(0).flip();
     return out.putInt(12, checksum(out));
@@ -138,11 +139,11 @@ public final class FrameCodec {
     byte[] head = new byte[header.headBytes];
     ByteBuffer rest = prefix.duplicate().order(ByteOrder.LITTLE_ENDIAN);
     rest.get(head);
-    int[] checksums = new int[Payload.blocks(header.payloadBytes)];
+    int[] checksums = new int[Payload.blockCount(header.payloadBytes)];
     for (int i = 0; i < checksums.length; i++) checksums[i] = rest.getInt();
     Message message = Cbor.read(head, Message.class);
     if (header.payloadBytes > 0)
-      return new Frame(message, Payload.received(payload, checksums, release));
+      return new Frame(message, Payload.wrap(payload, checksums, release));
     release.run();
     return Frame.of(message);
   }

@@ -50,13 +50,13 @@ public record Membership(
   }
 
   /** The node on the first host. Empty only while a new group is starting. */
-  public Optional<ServerRecord> first() {
+  public Optional<ServerRecord> firstHostNode() {
     return list.isPresent() ? server(list.get().authority()) : nodes().stream().findFirst();
   }
 
   /** The node on the active host. */
   public Optional<ServerRecord> activeNode() {
-    return active.isPresent() ? server(active.get().node()) : first();
+    return active.isPresent() ? server(active.get().node()) : firstHostNode();
   }
 
   public long generation() {

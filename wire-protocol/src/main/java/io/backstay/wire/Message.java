@@ -8,10 +8,10 @@ import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
+import io.backstay.model.LogSession;
 import io.backstay.model.Names;
 import io.backstay.model.Point;
-import io.backstay.model.Session;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.seam.ChangeStamp;
 import java.time.Instant;
@@ -64,29 +64,29 @@ public sealed interface Message {
     }
   }
 
-  /** A piece of a {@link Request} or an {@link Answer}: see {@link LongMessages}. */
-  record Part(Bytes bytes, boolean last) implements Message {
-    public Part {
+  /** A piece of a {@link Request} or an {@link Response}: see {@link MultipartMessages}. */
+  record Fragment(Bytes bytes, boolean last) implements Message {
+    public Fragment {
       if (bytes == null || bytes.size() == 0) throw new IllegalArgumentException("an empty part");
     }
   }
 
-  /** One command; answered by exactly one {@link Answer}. */
+  /** One command; answered by exactly one {@link Response}. */
   record Request(Command command) implements Message {
     public Request {
       Objects.requireNonNull(command, "command");
     }
   }
 
-  record Answer(Reply reply) implements Message {
-    public Answer {
+  record Response(Reply reply) implements Message {
+    public Response {
       Objects.requireNonNull(reply, "reply");
     }
   }
 
   /**
    * Storage to archive: start the transfer of an image. Answered by {@link ImageResume}, or refused
-   * with an {@link Answer}.
+   * with an {@link Response}.
    *
    * @param stamp change stamp of the source before it is read; a partial image with a different
    *     stamp is not resumed
@@ -99,7 +99,7 @@ public sealed interface Message {
       long sizeBytes,
       ChangeStamp stamp,
       ImageSource source,
-      Optional<Comparison> comparison)
+      Optional<HashBackupInfo> comparison)
       implements Message {
     public OpenImage {
       if (sizeBytes <= 0)
@@ -143,7 +143,7 @@ public sealed interface Message {
    * @param session current session of the volume's log
    * @param begin a cut that is made durable before the first byte of the image is read
    */
-  record LogOrigin(Session session, Cut begin) {
+  record LogOrigin(LogSession session, Cut begin) {
     public LogOrigin {
       if (begin.session() != session.number())
         throw new IllegalArgumentException(
@@ -153,7 +153,7 @@ public sealed interface Message {
 
   /**
    * Archive to storage server: write an image to this local path. Answered by {@link ImageResume},
-   * or refused with an {@link Answer}.
+   * or refused with an {@link Response}.
    *
    * @param overwrite the same as in {@link io.backstay.model.Work.Restore}
    */
@@ -163,8 +163,8 @@ public sealed interface Message {
       long gid,
       long sizeBytes,
       String path,
-      Work.Overwrite overwrite,
-      Optional<Signed> grant)
+      Work.OverwriteMode overwrite,
+      Optional<SignedContent> grant)
       implements Message {}
 
   /**
@@ -225,7 +225,7 @@ public sealed interface Message {
   }
 
   /** Sender to receiver: the range matches the receiver's hash in {@link ImageHashes}. */
-  record ImageKept(long offset, int lengthBytes) implements Message {}
+  record ImageUnchanged(long offset, int lengthBytes) implements Message {}
 
   /**
    * Sender to receiver: one range of the image. The ranges of a transfer are sent in address order,
@@ -270,7 +270,7 @@ public sealed interface Message {
         throw new IllegalArgumentException("chunk at " + offset);
       if (lengthBytes < 1 || lengthBytes > RANGE_BYTES)
         throw new IllegalArgumentException("chunk of " + lengthBytes);
-      if (dataBlocks <= 0 || dataBlocks >>> Payload.blocks(lengthBytes) != 0) {
+      if (dataBlocks <= 0 || dataBlocks >>> Payload.blockCount(lengthBytes) != 0) {
         throw new IllegalArgumentException(
             "invalid chunk of %d bytes with blocks %x".formatted(lengthBytes, dataBlocks));
       }
@@ -280,7 +280,7 @@ public sealed interface Message {
 
     /** Total size of the blocks whose bits are set in {@code dataBlocks}. */
     public int payloadBytes() {
-      int last = Payload.blocks(lengthBytes) - 1;
+      int last = Payload.blockCount(lengthBytes) - 1;
       int bytes = Integer.bitCount(dataBlocks) * Payload.CHECKSUM_BLOCK;
       boolean lastIsShort = (dataBlocks >>> last & 1) == 1;
       return lastIsShort ? bytes - ((last + 1) * Payload.CHECKSUM_BLOCK - lengthBytes) : bytes;
@@ -310,20 +310,20 @@ public sealed interface Message {
    * @param bytesResent how many of those bytes were resent
    * @param end present for a logged volume: a cut after the last read (rule X4)
    */
-  record ImageEnd(Point.Proof proof, long bytesSent, long bytesResent, Optional<Cut> end)
+  record ImageEnd(Point.ConsistencyProof proof, long bytesSent, long bytesResent, Optional<Cut> end)
       implements Message {
-    public ImageEnd(Point.Proof proof, long bytesSent, long bytesResent) {
+    public ImageEnd(Point.ConsistencyProof proof, long bytesSent, long bytesResent) {
       this(proof, bytesSent, bytesResent, Optional.empty());
     }
   }
 
   /** Receiver to sender: the image is now a durable point, or the target is complete. */
-  record Committed(long gid, Instant time, Point.Proof proof) implements Message {}
+  record Committed(long gid, Instant time, Point.ConsistencyProof proof) implements Message {}
 
   // ---- the log of a volume, storage to proxy (rule X1)
 
   /**
-   * Storage to proxy: start the transfer of a volume's log. Refused by an {@link Answer}, or
+   * Storage to proxy: start the transfer of a volume's log. Refused by an {@link Response}, or
    * answered by {@link WlogReady}.
    *
    * <pre>
@@ -344,12 +344,13 @@ public sealed interface Message {
    * @param record the storage's newest signed record
    * @param salt salt of the session's checksums
    */
-  record OpenWlog(Signed record, Session session, int salt, int blockBytes) implements Message {}
+  record OpenWlog(SignedContent record, LogSession session, int salt, int blockBytes)
+      implements Message {}
 
   /**
    * @param newer the proxy's record, if it is newer; the storage server adopts it
    */
-  record WlogReady(Optional<Signed> newer) implements Message {}
+  record WlogReady(Optional<SignedContent> newer) implements Message {}
 
   /**
    * Announces the log between two consecutive cuts. The data follows in {@link WlogPacks}; no packs
@@ -377,7 +378,7 @@ public sealed interface Message {
   // ---- the diffs of a volume, proxy to archive (rule X2)
 
   /**
-   * Proxy to archive: start the transfer of a volume's diffs. Refused by an {@link Answer}, or
+   * Proxy to archive: start the transfer of a volume's diffs. Refused by an {@link Response}, or
    * answered by {@link WdiffsReady}.
    *
    * <pre>
@@ -394,12 +395,12 @@ public sealed interface Message {
    * <p>Offers are answered in order; the pieces of accepted diffs follow in the order of the
    * offers.
    */
-  record OpenWdiffs(Signed record) implements Message {}
+  record OpenWdiffs(SignedContent record) implements Message {}
 
   /**
    * @param newer the archive's record, if it is newer; the proxy adopts it
    */
-  record WdiffsReady(Optional<Signed> newer) implements Message {}
+  record WdiffsReady(Optional<SignedContent> newer) implements Message {}
 
   /**
    * @param sidecar sidecar of the offered wdiff, in the file format of {@link
@@ -443,7 +444,7 @@ public sealed interface Message {
       DAMAGED;
 
       @JsonValue
-      public String word() {
+      public String externalName() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
       }
     }
@@ -455,7 +456,7 @@ public sealed interface Message {
   // ---- the content of a point, archive to operator or gateway (rule W12)
 
   /**
-   * Asks an archive for the content of a point. An {@link Answer} can refuse it at any time.
+   * Asks an archive for the content of a point. An {@link Response} can refuse it at any time.
    *
    * <pre>
    *   list:   FilesFound, FilesListed ..., FilesEnd
@@ -463,7 +464,7 @@ public sealed interface Message {
    *   image:  FileBegin, ImageChunk or FileZeroes ..., FilesEnd
    * </pre>
    *
-   * @param pass required from a gateway
+   * @param token required from a gateway
    * @param partition empty to search all partitions
    * @param limit for a list, the maximum number of entries; for an image, the maximum bytes per
    *     second, or 0 for any rate
@@ -471,23 +472,23 @@ public sealed interface Message {
   record OpenFiles(
       String volume,
       long gid,
-      Optional<Signed> pass,
-      Wanted wanted,
+      Optional<SignedContent> token,
+      Mode mode,
       Optional<String> partition,
       String path,
       long limit)
       implements Message {
     /** What the archive sends. */
-    public enum Wanted {
+    public enum Mode {
       LIST,
       COPY,
       IMAGE
     }
 
     public OpenFiles {
-      Names.require("volume", volume);
-      Objects.requireNonNull(wanted, "wanted");
-      path = GuestPaths.normal("/" + path);
+      Names.requireValid("volume", volume);
+      Objects.requireNonNull(mode, "mode");
+      path = GuestPaths.normalize("/" + path);
       if (limit < 0) throw new IllegalArgumentException("the limit is negative: " + limit);
     }
   }
@@ -515,8 +516,8 @@ public sealed interface Message {
 
   record FileZeroes(long lengthBytes) implements Message {}
 
-  /** See {@link io.backstay.files.FileSink#startOver}. */
-  record FilesAgain() implements Message {}
+  /** See {@link io.backstay.files.FileSink#restart}. */
+  record FilesRestart() implements Message {}
 
   /**
    * @param problem what is missing from the list or the copy
@@ -524,7 +525,9 @@ public sealed interface Message {
   record FilesEnd(Optional<String> problem) implements Message {}
 
   /** Describes this message in an "unexpected message" error. */
-  default String words() {
-    return this instanceof Answer answer ? answer.reply().words() : getClass().getSimpleName();
+  default String description() {
+    return this instanceof Response response
+        ? response.reply().description()
+        : getClass().getSimpleName();
   }
 }

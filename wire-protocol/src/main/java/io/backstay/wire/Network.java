@@ -9,8 +9,8 @@ public interface Network {
    * Connects and authenticates within the implementation's time limit.
    *
    * @param address {@code host:port}
-   * @throws NobodyListensException only if no process is listening at the address. Any other
-   *     failure is an IOException that names the address and the cause
+   * @throws NotListeningException only if no process is listening at the address. Any other failure
+   *     is an IOException that names the address and the cause
    */
   Channel connect(String address) throws IOException;
 

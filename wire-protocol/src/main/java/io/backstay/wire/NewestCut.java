@@ -6,4 +6,4 @@ import java.util.Optional;
 /**
  * @param cut empty if the server has no data from the sender's log
  */
-public record NewestCut(Optional<Cut> cut) implements Reply.Compared {}
+public record NewestCut(Optional<Cut> cut) implements Reply.ComparisonReply {}

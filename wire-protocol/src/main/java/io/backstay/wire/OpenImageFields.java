@@ -14,7 +14,7 @@ record OpenImageFields(
     long sizeBytes,
     ChangeStamp stamp,
     Optional<Message.LogOrigin> origin,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Comparison> comparison,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<HashBackupInfo> comparison,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Point> point,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> moment) {

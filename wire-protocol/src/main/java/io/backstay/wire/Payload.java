@@ -42,8 +42,8 @@ public final class Payload implements AutoCloseable {
   }
 
   /** Wraps received data and the sender's checksums. Does not verify the checksums. */
-  public static Payload received(ByteBuffer bytes, int[] checksums, Runnable release) {
-    if (checksums.length != blocks(bytes.remaining())) {
+  public static Payload wrap(ByteBuffer bytes, int[] checksums, Runnable release) {
+    if (checksums.length != blockCount(bytes.remaining())) {
       throw new IllegalArgumentException(
           "%d checksums do not match a payload of %d bytes"
               .formatted(checksums.length, bytes.remaining()));
@@ -52,13 +52,13 @@ public final class Payload implements AutoCloseable {
   }
 
   /** Number of checksums for this number of bytes. */
-  public static int blocks(int bytes) {
+  public static int blockCount(int bytes) {
     return (bytes + CHECKSUM_BLOCK - 1) / CHECKSUM_BLOCK;
   }
 
   /** One CRC32C per block of the buffer's remaining bytes; the last block may be short. */
   public static int[] checksumsOf(ByteBuffer bytes) {
-    int[] checksums = new int[blocks(bytes.remaining())];
+    int[] checksums = new int[blockCount(bytes.remaining())];
     CRC32C crc = new CRC32C();
     for (int i = 0; i < checksums.length; i++) {
       int from = i * CHECKSUM_BLOCK;

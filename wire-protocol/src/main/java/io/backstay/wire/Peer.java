@@ -13,8 +13,8 @@ public record Peer(String group, String name, Role role) {
   public static final String TEMPORAL = "temporal";
 
   public Peer {
-    Names.require("group", group);
-    Names.require("server", name);
+    Names.requireValid("group", group);
+    Names.requireValid("server", name);
     Objects.requireNonNull(role, "role");
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.wire;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.PoolNames;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import java.util.Optional;
 
 /**
@@ -13,7 +13,7 @@ public sealed interface PoolCommand extends Command.ForPool {
   /** Prepare a blank disk for the pool. Answered by {@link Reply.Done}. */
   record InitDisk(String path) implements PoolCommand {
     public InitDisk {
-      path = PoolNames.disk(path);
+      path = PoolNames.normalizeDisk(path);
     }
   }
 
@@ -26,18 +26,18 @@ public sealed interface PoolCommand extends Command.ForPool {
   /**
    * List the next files of a volume. Answered by {@link Reply.PoolObjects}.
    *
-   * @param object see {@link PoolNames#object}
+   * @param object see {@link PoolNames#normalizeObject}
    * @param after the last object of the previous reply
    */
   record ListObjects(String object, Optional<String> after) implements PoolCommand {
     public ListObjects {
-      object = PoolNames.object(object);
+      object = PoolNames.normalizeObject(object);
     }
   }
 
   /** The answer of an archive that keeps its data in a plain directory. */
-  static Refusal noPool(String archive) {
-    return Refusal.of(RefusalCode.UNSUPPORTED, archive + " has no pool of disks")
+  static ErrorInfo noPoolError(String archive) {
+    return ErrorInfo.of(ErrorCode.UNSUPPORTED, archive + " has no pool of disks")
         .found("it keeps its data in one directory")
         .next(
             "to check its data: backstay verify VOLUME; to move to a pool, add an archive that has one (see 'backstay up --help') and run: backstay server drain "

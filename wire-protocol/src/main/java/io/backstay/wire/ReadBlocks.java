@@ -13,12 +13,12 @@ import java.util.Optional;
  * @param offsets positions of the blocks in the image or the diff
  */
 public record ReadBlocks(String volume, long gid, Optional<String> diff, List<Long> offsets)
-    implements Command.Comparing {
+    implements Command.ForComparison {
   /** Maximum number of commands in one reply. */
   public static final int BLOCKS_MAX = 8;
 
   public ReadBlocks {
-    Names.require("volume", volume);
+    Names.requireValid("volume", volume);
     offsets = List.copyOf(offsets);
     if (offsets.size() > BLOCKS_MAX
         || offsets.stream().anyMatch(at -> at < 0 || at % Payload.CHECKSUM_BLOCK != 0))

@@ -1,33 +1,33 @@
 package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveHost;
+import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Cut;
-import io.backstay.model.GivenCommand;
-import io.backstay.model.MachineFacts;
-import io.backstay.model.MachinePreview;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.NodeList;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Pass;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Revocations;
+import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.StuckRun;
 import io.backstay.model.Timeline;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmRestorePreview;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.SourceIdentity;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Instant;
@@ -48,18 +48,18 @@ public sealed interface Reply {
 
   /**
    * @param detached the volumes that need no backups, because their disk was detached or excluded
-   * @param trouble why the VMs are unknown; the lists are then empty
+   * @param error why the VMs are unknown; the lists are then empty
    * @param hasLibvirt whether libvirt's client is installed
    * @param rehearsals the last restore drill on this host of each VM, wherever that VM runs, by the
    *     prefix of its volumes
    */
-  record Machines(
-      List<MachineFacts> machines,
+  record Vms(
+      List<VmInfo> vms,
       List<String> detached,
-      Optional<String> trouble,
+      Optional<String> error,
       boolean hasLibvirt,
-      List<Launched> launched,
-      Map<String, MachineFacts.Rehearsal> rehearsals)
+      List<LaunchedVm> launched,
+      Map<String, VmInfo.RehearsalResult> rehearsals)
       implements Reply {
 
     /**
@@ -68,29 +68,28 @@ public sealed interface Reply {
      * @param volume the volume of the VM's definition
      * @param bytesTotal 0 if no data is being copied
      */
-    public record Launched(
+    public record LaunchedVm(
         String volume,
         String vm,
         boolean rehearsal,
         Instant since,
         long bytesTotal,
-        MachineProgress progress) {}
+        VmRestoreProgress progress) {}
 
     /** For a host whose VMs are unknown. */
-    public static Machines unknown(String trouble, boolean hasLibvirt, List<Launched> launched) {
-      return new Machines(
-          List.of(), List.of(), Optional.of(trouble), hasLibvirt, launched, Map.of());
+    public static Vms unknown(String error, boolean hasLibvirt, List<LaunchedVm> launched) {
+      return new Vms(List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of());
     }
 
-    public Optional<MachineFacts> find(String uuid) {
-      return machines.stream().filter(machine -> machine.uuid().equals(uuid)).findFirst();
+    public Optional<VmInfo> find(String uuid) {
+      return vms.stream().filter(vm -> vm.uuid().equals(uuid)).findFirst();
     }
   }
 
   /**
    * @param warnings backup behaviour that the operator may not expect, for people
    */
-  record MachineAccepted(List<String> warnings) implements Reply {}
+  record VmIncluded(List<String> warnings) implements Reply {}
 
   /**
    * @param started whether the VM has been started
@@ -98,29 +97,29 @@ public sealed interface Reply {
    * @param waiting why there is no progress
    * @param rehearsal present when a rehearsal is done
    */
-  record MachineProgress(
+  record VmRestoreProgress(
       boolean started,
       boolean done,
       long bytesDone,
       Optional<String> waiting,
-      Optional<MachineFacts.Rehearsal> rehearsal)
+      Optional<VmInfo.RehearsalResult> rehearsal)
       implements Reply {}
 
-  record MachinePlanned(MachinePreview preview) implements Reply {}
+  record VmRestorePlanned(VmRestorePreview preview) implements Reply {}
 
-  record BorrowedBytes(Bytes bytes) implements Reply {}
+  record RemoteBytes(Bytes bytes) implements Reply {}
 
   /**
    * @param hole whether the extent is known to contain only zeroes
    */
-  record BorrowedExtent(long from, long to, boolean hole) implements Reply {}
+  record RemoteExtent(long from, long to, boolean hole) implements Reply {}
 
   /**
    * @param holder present with {@code already-running}: the run that has reserved the volume
    */
-  record Refused(Refusal refusal, Optional<Reservation> holder) implements Reply {
-    public Refused(Refusal refusal) {
-      this(refusal, Optional.empty());
+  record Refused(ErrorInfo error, Optional<Reservation> holder) implements Reply {
+    public Refused(ErrorInfo error) {
+      this(error, Optional.empty());
     }
   }
 
@@ -128,35 +127,35 @@ public sealed interface Reply {
    * @param certificateExpiry when this server's certificate expires
    * @param disk the disk that holds the server's data
    * @param catalog the catalog state known to this server; empty if none
-   * @param copies outdated clones of remote servers, as detected by this server
+   * @param staleClones outdated clones of remote servers, as detected by this server
    * @param stability crashes on this server's host, and their consequences
    * @param pool the disks of an archive that has a pool
    */
-  record ServerFacts(
+  record ServerInfo(
       String name,
       Role role,
-      String node,
+      String host,
       String group,
       long pid,
       Instant started,
       String software,
       Instant certificateExpiry,
-      Optional<DiskFacts> disk,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> catalog,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<OlderCopy> copies,
-      Stability stability,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolFacts> pool)
+      Optional<DiskInfo> disk,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogInfo> catalog,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<StaleClone> staleClones,
+      StabilityInfo stability,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool)
       implements Reply {
-    public ServerFacts {
+    public ServerInfo {
       Objects.requireNonNull(certificateExpiry, "certificateExpiry");
-      stability = Objects.requireNonNullElse(stability, Stability.UNKNOWN);
-      copies = copies == null ? List.of() : List.copyOf(copies);
+      stability = Objects.requireNonNullElse(stability, StabilityInfo.UNKNOWN);
+      staleClones = staleClones == null ? List.of() : List.copyOf(staleClones);
     }
   }
 
   /** Oldest first. */
-  record GivenCommands(List<GivenCommand> commands) implements Reply {
-    public GivenCommands {
+  record AuditEntries(List<AuditEntry> commands) implements Reply {
+    public AuditEntries {
       commands = List.copyOf(commands);
     }
   }
@@ -164,13 +163,13 @@ public sealed interface Reply {
   /**
    * Another process is running as the same server and has a higher heartbeat count (rule N6).
    *
-   * @param refusal {@code already-running} if that process is alive, {@code starting} if this is
-   *     not yet known
+   * @param error {@code already-running} if that process is alive, {@code starting} if this is not
+   *     yet known
    * @param proof that process's newest heartbeat
    */
-  record OtherLives(Refusal refusal, Command.SignOfLife proof) implements Reply {
-    public OtherLives {
-      Objects.requireNonNull(refusal, "refusal");
+  record DuplicateServer(ErrorInfo error, Command.HostHeartbeat proof) implements Reply {
+    public DuplicateServer {
+      Objects.requireNonNull(error, "error");
       Objects.requireNonNull(proof, "proof");
     }
   }
@@ -181,20 +180,20 @@ public sealed interface Reply {
    * @param address address of that host
    * @param stopped when the older instance was told to stop
    */
-  record OlderCopy(String server, String address, Instant stopped) {}
+  record StaleClone(String server, String address, Instant stopped) {}
 
   /**
-   * @param trouble why the worker cannot process Temporal tasks
+   * @param error why the worker cannot process Temporal tasks
    * @param stuck runs that will not continue without intervention
    * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
    * @param generation that of the Temporal server it uses (rule C13); empty for generation 0
    * @param isDiskFull whether its host has no disk space left for Temporal's database
    */
-  record WorkerFacts(
-      Optional<String> trouble,
+  record WorkerInfo(
+      Optional<String> error,
       List<StuckRun> stuck,
       Boolean isCutOff,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NewCopyFacts> newCopies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ReplicaRepairInfo> newCopies,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation,
       boolean isDiskFull)
       implements Reply {
@@ -202,7 +201,7 @@ public sealed interface Reply {
     /**
      * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
      */
-    public WorkerFacts {
+    public WorkerInfo {
       isCutOff = Boolean.TRUE.equals(isCutOff);
       stuck = List.copyOf(stuck);
     }
@@ -222,7 +221,7 @@ public sealed interface Reply {
    * @param archive present for an archive
    * @param attachment present if the volume is attached on the storage server's host
    */
-  record VolumeFacts(
+  record VolumeInfo(
       String volume,
       VolumeKind kind,
       long sizeBytes,
@@ -230,13 +229,13 @@ public sealed interface Reply {
       long recordVersion,
       long epoch,
       List<String> running,
-      List<ReportedProblem> troubles,
-      Optional<LogFacts> log,
-      Optional<SpoolFacts> spool,
-      Optional<ArchiveFacts> archive,
+      List<ReportedProblem> problems,
+      Optional<LogInfo> log,
+      Optional<SpoolInfo> spool,
+      Optional<ArchiveVolumeInfo> archive,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<AttachmentStatus> attachment) {
     /** A volume that is not attached. */
-    public VolumeFacts(
+    public VolumeInfo(
         String volume,
         VolumeKind kind,
         long sizeBytes,
@@ -244,10 +243,10 @@ public sealed interface Reply {
         long recordVersion,
         long epoch,
         List<String> running,
-        List<ReportedProblem> troubles,
-        Optional<LogFacts> log,
-        Optional<SpoolFacts> spool,
-        Optional<ArchiveFacts> archive) {
+        List<ReportedProblem> problems,
+        Optional<LogInfo> log,
+        Optional<SpoolInfo> spool,
+        Optional<ArchiveVolumeInfo> archive) {
       this(
           volume,
           kind,
@@ -256,44 +255,44 @@ public sealed interface Reply {
           recordVersion,
           epoch,
           running,
-          troubles,
+          problems,
           log,
           spool,
           archive,
           Optional.empty());
     }
 
-    public VolumeFacts {
+    public VolumeInfo {
       // The name of an unknown volume ends up in a suggested command.
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       running = List.copyOf(running);
-      troubles = List.copyOf(troubles);
+      problems = List.copyOf(problems);
     }
 
-    public Optional<ReportedProblem> trouble(ReportedProblem.Kind... kinds) {
-      return troubles.stream().filter(one -> List.of(kinds).contains(one.kind())).findFirst();
+    public Optional<ReportedProblem> findProblem(ReportedProblem.Kind... kinds) {
+      return problems.stream().filter(one -> List.of(kinds).contains(one.kind())).findFirst();
     }
 
     /** The NBD clients of a served volume, apart from its attached device. */
     public List<String> clients() {
-      return log.map(LogFacts::clients).orElse(List.of());
+      return log.map(LogInfo::clients).orElse(List.of());
     }
 
     /** The newest restorable point, if the server is an archive. */
-    public Optional<Point> newest() {
-      return archive.flatMap(ArchiveFacts::newest);
+    public Optional<Point> newestPoint() {
+      return archive.flatMap(ArchiveVolumeInfo::newest);
     }
 
-    public Optional<ChainFacts> chain() {
-      return archive.flatMap(ArchiveFacts::chain);
+    public Optional<ChainInfo> chain() {
+      return archive.flatMap(ArchiveVolumeInfo::chain);
     }
 
-    public Optional<ScrubFacts> scrub() {
-      return archive.flatMap(ArchiveFacts::scrub);
+    public Optional<ScrubInfo> scrub() {
+      return archive.flatMap(ArchiveVolumeInfo::scrub);
     }
 
-    public RetentionFacts retention() {
-      return archive.map(ArchiveFacts::retention).orElse(RetentionFacts.NONE);
+    public RetentionInfo retention() {
+      return archive.map(ArchiveVolumeInfo::retention).orElse(RetentionInfo.NONE);
     }
   }
 
@@ -308,18 +307,18 @@ public sealed interface Reply {
    * @param deleted the deleted volume or points that can still be recovered
    * @param scrub empty until the scrub has noticed the volume
    */
-  record ArchiveFacts(
+  record ArchiveVolumeInfo(
       Optional<Point> newest,
-      Optional<ChainFacts> chain,
+      Optional<ChainInfo> chain,
       Optional<Long> storedBytes,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Deleted> deleted,
-      RetentionFacts retention,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ScrubFacts> scrub) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedItem> deleted,
+      RetentionInfo retention,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ScrubInfo> scrub) {
 
-    public ArchiveFacts {
-      retention = retention == null ? RetentionFacts.NONE : retention;
+    public ArchiveVolumeInfo {
+      retention = retention == null ? RetentionInfo.NONE : retention;
       deleted = deleted == null ? List.of() : List.copyOf(deleted);
     }
   }
@@ -332,21 +331,21 @@ public sealed interface Reply {
    * @param formerUntil until this time, the previous policy still protects its points (rule U13)
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
-  record RetentionFacts(
+  record RetentionInfo(
       Optional<RetentionPolicy> policy,
       Optional<Instant> automaticFrom,
       Optional<Instant> formerUntil) {
-    public static final RetentionFacts NONE =
-        new RetentionFacts(Optional.empty(), Optional.empty(), Optional.empty());
+    public static final RetentionInfo NONE =
+        new RetentionInfo(Optional.empty(), Optional.empty(), Optional.empty());
   }
 
   /**
-   * A volume or a point that an operator deleted. See {@link Recoverable}.
+   * A volume or a point that an operator deleted. See {@link TrashEntry}.
    *
    * @param gid gid of the point; empty for the volume
    * @param until when it is purged; earlier if the disk is full
    */
-  record Deleted(
+  record DeletedItem(
       Optional<Long> gid,
       Instant at,
       Instant until,
@@ -359,20 +358,20 @@ public sealed interface Reply {
    * @param diffs number of diffs not yet delivered to every archive
    * @param receivedGid newest gid that the proxy has stored durably; empty if it has stored none
    *     since it started
-   * @param putAside number of diffs quarantined for analysis because an archive permanently refused
-   *     them (rule X2)
-   * @param taking the session whose log the proxy is receiving; empty if none
+   * @param quarantined number of diffs quarantined for analysis because an archive permanently
+   *     refused them (rule X2)
+   * @param receivingSession the session whose log the proxy is receiving; empty if none
    * @param secondsToFull time until the proxy has no space for more diffs, at the current rate
    */
-  record SpoolFacts(
+  record SpoolInfo(
       int diffs,
       long bytes,
       Optional<Long> receivedGid,
-      int putAside,
-      List<Delivery> deliveries,
-      Optional<Integer> taking,
+      int quarantined,
+      List<DeliveryInfo> deliveries,
+      Optional<Integer> receivingSession,
       Optional<Long> secondsToFull) {
-    public SpoolFacts {
+    public SpoolInfo {
       deliveries = List.copyOf(deliveries);
     }
   }
@@ -385,13 +384,13 @@ public sealed interface Reply {
    * @param failingSince time of the first failure since the archive last accepted a diff;
    *     corresponds to walb's wdiff-send-error
    */
-  record Delivery(
+  record DeliveryInfo(
       String archive,
       int diffs,
       long bytes,
       Optional<Instant> oldest,
       Optional<Instant> failingSince,
-      Optional<String> trouble) {}
+      Optional<String> error) {}
 
   /**
    * An archive's facts about the diffs of a logged volume.
@@ -406,7 +405,7 @@ public sealed interface Reply {
    *     damaged diff
    * @param imageComing whether the archive is receiving an image
    */
-  record ChainFacts(
+  record ChainInfo(
       Optional<Integer> session,
       List<Integer> pending,
       int diffs,
@@ -415,7 +414,7 @@ public sealed interface Reply {
       Optional<Instant> upToDateAt,
       Optional<String> missing,
       boolean imageComing) {
-    public ChainFacts {
+    public ChainInfo {
       pending = List.copyOf(pending);
     }
   }
@@ -433,21 +432,21 @@ public sealed interface Reply {
    *     up
    * @param session number of the log's session (rule M2)
    * @param protectedNow whether the log is retained for an archive and cuts are made
-   * @param givenUp when log data was discarded because the log was full (rule L6)
+   * @param discarded when log data was discarded because the log was full (rule L6)
    * @param cuts number of stored cuts of this session
    * @param newestCut newest cut of this session
    * @param firstGid first gid of this session; empty for a local session
-   * @param givenUpFrom first discarded lsid; later cuts are restorable only if a proxy or an
+   * @param discardedFrom first discarded lsid; later cuts are restorable only if a proxy or an
    *     archive has that part of the log
    * @param clients connected NBD clients, in human-readable form
-   * @param putBack describes log data that the storage server lost in a disk rollback but other
+   * @param rolledBack describes log data that the storage server lost in a disk rollback but other
    *     servers still have (rule P3)
    * @param exposedUntil until when other programs could last have written to a converted disk
    *     unnoticed (rule AT8)
    * @param hideFailure why a converted disk could not be hidden from udev
    */
   @RecordBuilder
-  record LogFacts(
+  record LogInfo(
       String nbdUri,
       long usedBytes,
       long capacityBytes,
@@ -457,18 +456,18 @@ public sealed interface Reply {
       Optional<Long> secondsToFull,
       int session,
       boolean protectedNow,
-      Optional<Instant> givenUp,
+      Optional<Instant> discarded,
       int cuts,
       Optional<Cut> newestCut,
-      Optional<ShippingFacts> shipping,
+      Optional<ShippingInfo> shipping,
       Optional<Long> firstGid,
-      Optional<Long> givenUpFrom,
+      Optional<Long> discardedFrom,
       List<String> clients,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> putBack,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> rolledBack,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> exposedUntil,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> hideFailure) {
 
-    public LogFacts {
+    public LogInfo {
       clients = clients == null ? List.of() : List.copyOf(clients);
     }
   }
@@ -483,22 +482,22 @@ public sealed interface Reply {
    * @param sent newest cut that a proxy has
    * @param failingSince when proxies stopped accepting the log; {@code trouble} is the reason
    * @param oldestUnsent time of the oldest write that no proxy has; empty if none is known
-   * @param letGoGid the log up to this gid was sent and released, so it cannot be sent again
+   * @param releasedGid the log up to this gid was sent and released, so it cannot be sent again
    */
-  record ShippingFacts(
+  record ShippingInfo(
       Optional<String> proxy,
       long unsentBytes,
       long unarchivedBytes,
       Optional<Cut> sent,
       Optional<Instant> failingSince,
-      Optional<String> trouble,
+      Optional<String> error,
       Optional<Instant> oldestUnsent,
-      Optional<Long> letGoGid) {}
+      Optional<Long> releasedGid) {}
 
   record SnapshotTaken(Cut cut) implements Reply {}
 
   /** Whether the volumes are ready to hold their writes for a common snapshot. */
-  record CommonReady(boolean ready) implements Reply {}
+  record CommonSnapshotReady(boolean ready) implements Reply {}
 
   /**
    * @param since when the last hold began, by the storage server's clock
@@ -506,11 +505,11 @@ public sealed interface Reply {
   record WritesHeld(Instant since) implements Reply {}
 
   /** The durable cuts of a step of a common snapshot, by volume. */
-  record CommonCuts(Map<String, Cut> cuts) implements Reply {}
+  record CommonSnapshotCuts(Map<String, Cut> cuts) implements Reply {}
 
-  /** The replies to {@link Command.AskAboutPaths}, in the order of the questions. */
-  record Answers(List<Reply> replies) implements Reply {
-    public Answers {
+  /** The replies to {@link Command.QueryPaths}, in the order of the questions. */
+  record PathReplies(List<Reply> replies) implements Reply {
+    public PathReplies {
       replies = List.copyOf(replies);
     }
   }
@@ -520,26 +519,26 @@ public sealed interface Reply {
    * @param buckets the buckets that an archive uses, with its copies of the same volumes
    */
   record Volumes(
-      List<VolumeFacts> volumes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketFacts> buckets)
+      List<VolumeInfo> volumes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketInfo> buckets)
       implements Reply {
     /** For a server without buckets. */
-    public Volumes(List<VolumeFacts> volumes) {
+    public Volumes(List<VolumeInfo> volumes) {
       this(volumes, List.of());
     }
 
     /** Empty if the server is not an archive that uses this bucket. */
-    public Optional<BucketFacts> bucket(String name) {
+    public Optional<BucketInfo> bucket(String name) {
       return buckets.stream().filter(one -> one.name().equals(name)).findFirst();
     }
 
     public Volumes {
       buckets = buckets == null ? List.of() : List.copyOf(buckets);
-      volumes = volumes.stream().sorted(Comparator.comparing(VolumeFacts::volume)).toList();
+      volumes = volumes.stream().sorted(Comparator.comparing(VolumeInfo::volume)).toList();
     }
 
     /** Empty if the server does not know the volume. */
-    public Optional<VolumeFacts> find(String volume) {
+    public Optional<VolumeInfo> find(String volume) {
       int from = 0;
       for (int to = volumes.size(); from < to; ) {
         int middle = (from + to) >>> 1;
@@ -555,7 +554,7 @@ public sealed interface Reply {
   /**
    * @param user who uses the path, other than the volume; set only if the command named a volume
    */
-  record DeviceFound(DeviceFacts facts, SourceIdentity source, Optional<String> user)
+  record DeviceFound(DeviceInfo info, SourceIdentity source, Optional<String> user)
       implements Reply {
     public DeviceFound {
       source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
@@ -568,10 +567,10 @@ public sealed interface Reply {
   /**
    * @param json a record of the module {@code client}
    */
-  record Document(Bytes json) implements Reply {}
+  record JsonDocument(Bytes json) implements Reply {}
 
   /** Absolute paths, which need not exist. */
-  record OwnPlace(String data, String log) implements Reply {}
+  record DefaultPaths(String data, String log) implements Reply {}
 
   /**
    * @param more whether there are more points: later ones, or earlier ones if the newest points
@@ -589,18 +588,18 @@ public sealed interface Reply {
   }
 
   /** The session number and first gid agreed between the storage server and the archive. */
-  record SessionAgreed(int number, long firstGid) implements Reply {}
+  record SessionNegotiated(int number, long firstGid) implements Reply {}
 
-  record Exports(List<ExportFacts> exports) implements Reply {}
+  record Exports(List<ExportInfo> exports) implements Reply {}
 
   record Written(long version) implements Reply {}
 
-  record SummedUp(Timeline timeline) implements Reply {}
+  record PointTimeline(Timeline timeline) implements Reply {}
 
   /**
    * @param volumes the outline of each volume whose points can currently be read
    */
-  record Outlines(Map<String, String> volumes) implements Reply {}
+  record PointOutlines(Map<String, String> volumes) implements Reply {}
 
   /**
    * @param began when each schedule last started a round, by name, if that is known (rule C2)
@@ -622,10 +621,10 @@ public sealed interface Reply {
   }
 
   /** Replies of a catalog node about itself. */
-  sealed interface OfNode extends Reply permits NodeFacts {}
+  sealed interface NodeReply extends Reply permits NodeInfo {}
 
   /** Answers {@link Command.RaftCall}. */
-  record RaftAnswer(Bytes reply) implements Reply {}
+  record RaftResponse(Bytes reply) implements Reply {}
 
   /**
    * A catalog node that does not lead answers this to every {@link Command.ForCatalog} (rule C3).
@@ -642,7 +641,7 @@ public sealed interface Reply {
   }
 
   /** Oldest first. */
-  record Passes(List<Pass> passes) implements Reply {}
+  record Tokens(List<AccessToken> tokens) implements Reply {}
 
   /**
    * @param url the address to open in a browser, without a trailing slash
@@ -654,7 +653,7 @@ public sealed interface Reply {
     }
   }
 
-  record SignedRecord(Signed record) implements Reply {}
+  record SignedRecord(SignedContent record) implements Reply {}
 
   /**
    * @param file the server's file {@code catalog-copy}
@@ -666,14 +665,14 @@ public sealed interface Reply {
   /**
    * @param grant empty until an operator has given permission
    */
-  record Granted(Optional<Signed> grant) implements Reply {}
+  record GrantLookup(Optional<SignedContent> grant) implements Reply {}
 
   /**
    * The catalog minus the volume records and paths. The caller already has those; they are large
    * and rarely change (rule G9).
    */
-  record SameVolumes(CatalogRecords rest) implements Reply {
-    public SameVolumes {
+  record VolumesUnchanged(CatalogRecords rest) implements Reply {
+    public VolumesUnchanged {
       Objects.requireNonNull(rest, "rest");
     }
   }
@@ -681,27 +680,27 @@ public sealed interface Reply {
   /**
    * The whole catalog at one revision. All servers keep a copy (rule K1).
    *
-   * @param mark state of the catalog, to recognise newer copies (rule J3)
+   * @param version state of the catalog, to recognise newer copies (rule J3)
    * @param serverVersions versions for {@link Command.WriteServer}, by server name
    * @param schedules included so that a new catalog can start from a copy
    * @param paths the path permissions of the volumes (rule U2)
-   * @param proof a {@link CatalogProof} of these records, signed by the leader
+   * @param proof a {@link CatalogDigest} of these records, signed by the leader
    * @param revocations the console passes that were ended early (rule W2); empty if none
    * @param nodes the operator's {@link NodeList}; empty if the group has never had a second node
    * @param active empty if the first host has always been the active one
    */
   record CatalogRecords(
-      CatalogMark mark,
+      CatalogVersion version,
       String group,
       List<ServerRecord> servers,
       Map<String, Long> serverVersions,
-      List<Signed> protections,
+      List<SignedContent> volumeRecords,
       List<Reservation> reservations,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Revocations> revocations,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> nodes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SignedContent> paths,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> proof,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RevocationList> revocations,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> nodes,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active)
       implements Reply {
     public CatalogRecords {
@@ -712,42 +711,43 @@ public sealed interface Reply {
     }
 
     public CatalogRecords(
-        CatalogMark mark,
+        CatalogVersion version,
         String group,
         List<ServerRecord> servers,
         Map<String, Long> serverVersions,
-        List<Signed> protections,
+        List<SignedContent> volumeRecords,
         List<Reservation> reservations,
         List<ScheduleRecord> schedules,
-        List<Signed> paths,
-        Revocations revocations) {
+        List<SignedContent> paths,
+        RevocationList revocations) {
       this(
-          mark,
+          version,
           group,
           servers,
           serverVersions,
-          protections,
+          volumeRecords,
           reservations,
           schedules,
           paths,
           Optional.empty(),
-          Optional.of(revocations).filter(some -> !some.equals(Revocations.NONE)),
+          Optional.of(revocations).filter(some -> !some.equals(RevocationList.NONE)),
           Optional.empty(),
           Optional.empty());
     }
 
     /** A hash of all volumes' records and paths, for comparing two states of the catalog. */
     public String hashOfVolumes() {
-      return Cbor.hash(List.of(protections, paths));
+      return Cbor.hash(List.of(volumeRecords, paths));
     }
 
-    public CatalogRecords withVolumes(List<Signed> newProtections, List<Signed> newPaths) {
+    public CatalogRecords withVolumes(
+        List<SignedContent> newVolumeRecords, List<SignedContent> newPaths) {
       return new CatalogRecords(
-          mark,
+          version,
           group,
           servers,
           serverVersions,
-          newProtections,
+          newVolumeRecords,
           reservations,
           schedules,
           newPaths,
@@ -757,13 +757,14 @@ public sealed interface Reply {
           active);
     }
 
-    public CatalogRecords withNodes(Optional<Signed> newNodes, Optional<ActiveHost> newActive) {
+    public CatalogRecords withNodes(
+        Optional<SignedContent> newNodes, Optional<ActiveHost> newActive) {
       return new CatalogRecords(
-          mark,
+          version,
           group,
           servers,
           serverVersions,
-          protections,
+          volumeRecords,
           reservations,
           schedules,
           paths,
@@ -777,17 +778,17 @@ public sealed interface Reply {
     public Membership membership() throws MalformedFrameException {
       return new Membership(
           servers,
-          nodes.isPresent() ? Optional.of(Cbor.nodes(nodes.get())) : Optional.empty(),
+          nodes.isPresent() ? Optional.of(Cbor.decodeNodeList(nodes.get())) : Optional.empty(),
           active);
     }
 
-    public CatalogRecords provenBy(Signed signedProof) {
+    public CatalogRecords withProof(SignedContent signedProof) {
       return new CatalogRecords(
-          mark,
+          version,
           group,
           servers,
           serverVersions,
-          protections,
+          volumeRecords,
           reservations,
           schedules,
           paths,
@@ -834,24 +835,24 @@ public sealed interface Reply {
   record PoolObject(String object, long sizeBytes) {}
 
   /** Answers {@link DqliteCommand.ReadDqlite}. */
-  record DqlitePart(Bytes bytes) implements Reply {}
+  record DqliteChunk(Bytes bytes) implements Reply {}
 
   /** Replies to commands that compare the bytes of a volume. */
-  sealed interface Compared extends Reply
-      permits LastWritten, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
+  sealed interface ComparisonReply extends Reply
+      permits LastWritesReply, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
 
   /** What a removal would do. Lists no points if the volume has no retention policy. */
-  record Fates(RemovalSummary summary) implements Reply {
+  record RemovalDecisionList(RemovalSummary summary) implements Reply {
     /** See {@link RemovalSummary#of}. */
-    public static Fates from(long gid, Iterable<RemovalDecision> all) {
-      return new Fates(RemovalSummary.of(all, gid));
+    public static RemovalDecisionList from(long gid, Iterable<RemovalDecision> all) {
+      return new RemovalDecisionList(RemovalSummary.of(all, gid));
     }
   }
 
   /** Describes this reply in an "unexpected reply" error. */
-  default String words() {
+  default String description() {
     return this instanceof Refused refused
-        ? "a refusal: " + refused.refusal().message()
+        ? "a refusal: " + refused.error().message()
         : getClass().getSimpleName();
   }
 }

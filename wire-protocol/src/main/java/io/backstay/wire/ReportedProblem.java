@@ -11,7 +11,7 @@ public record ReportedProblem(Kind kind, String found) {
    * Whether a heal can only help. Once new points are good again, a heal that fails would put them
    * in doubt.
    */
-  public boolean invitesHeal() {
+  public boolean isHealRecommended() {
     return kind == Kind.DAMAGED || kind == Kind.NOT_HEALED;
   }
 
@@ -40,7 +40,7 @@ public record ReportedProblem(Kind kind, String found) {
     /** Acknowledged writes may be lost, and no operator has accepted the loss yet (rule L2). */
     WRITES_MISSING,
     /** The storage server's disk was rolled back to an older copy (rule P3). */
-    PUT_BACK,
+    ROLLED_BACK,
     /** Part of the log was discarded before an archive received it (rule L6). */
     LOG_DISCARDED,
     /** No archive receives the log any more. */

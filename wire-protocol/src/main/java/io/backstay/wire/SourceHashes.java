@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The reply to {@link HashSource}.
+ * The reply to {@link ComputeSourceHashes}.
  *
  * @param moment id of the current moment; differs from the requested id if that id has expired
  * @param gid the point that contains this moment's data: the cut of a logged volume, or the last
@@ -16,8 +16,8 @@ import java.util.Optional;
  *     range to this position; 0 if unknown
  */
 public record SourceHashes(
-    String moment, Optional<Long> gid, long sizeBytes, List<Hashed> ranges, long zeroesUpTo)
-    implements Reply.Compared {
+    String moment, Optional<Long> gid, long sizeBytes, List<HashedRange> ranges, long zeroesUpTo)
+    implements Reply.ComparisonReply {
   public SourceHashes {
     ranges = List.copyOf(ranges);
   }
@@ -28,5 +28,5 @@ public record SourceHashes(
    * @param written whether the range may have been written since the moment, in which case the hash
    *     may reflect later data
    */
-  public record Hashed(Bytes hash, Bytes checksums, boolean written) {}
+  public record HashedRange(Bytes hash, Bytes checksums, boolean written) {}
 }

@@ -11,7 +11,7 @@ import java.util.List;
  * @param zeroesUpTo the point has only zeroes from the end of the last block to this position; 0 if
  *     this is not known
  */
-public record StoredBlocks(List<Bytes> blocks, long zeroesUpTo) implements Reply.Compared {
+public record StoredBlocks(List<Bytes> blocks, long zeroesUpTo) implements Reply.ComparisonReply {
   public StoredBlocks {
     blocks = List.copyOf(blocks);
   }

@@ -28,7 +28,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   public static final int FIRST_SUPER_BYTES = 4096;
 
   public LogLayout {
-    requireBlockBytes(blockBytes);
+    requireValidBlockSize(blockBytes);
     if (metadataBlocks < 0 || ringBlocks < 1) {
       throw new IllegalArgumentException(
           "a log device needs 0 or more metadata blocks and at least 1 ring block; got %d and %d"
@@ -48,7 +48,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
    * @throws IllegalArgumentException if there is no space for a ring of one block
    */
   public static LogLayout forDevice(int blockBytes, long deviceBytes) {
-    requireBlockBytes(blockBytes);
+    requireValidBlockSize(blockBytes);
     long ringBlocks = deviceBytes / blockBytes - ringOffset(blockBytes, 0);
     if (ringBlocks < 1) {
       throw new IllegalArgumentException(
@@ -58,14 +58,14 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
     return new LogLayout(blockBytes, 0, ringBlocks);
   }
 
-  static void requireBlockBytes(int blockBytes) {
-    if (!isBlockBytes(blockBytes)) {
+  static void requireValidBlockSize(int blockBytes) {
+    if (!isValidBlockSize(blockBytes)) {
       throw new IllegalArgumentException(
           "physical block size %d, expected 512 or 4096".formatted(blockBytes));
     }
   }
 
-  static boolean isBlockBytes(int blockBytes) {
+  static boolean isValidBlockSize(int blockBytes) {
     return blockBytes == SMALL_BLOCK_BYTES || blockBytes == LARGE_BLOCK_BYTES;
   }
 
@@ -79,7 +79,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   }
 
   /** Position of the second copy of the super sector, in bytes. */
-  public long secondSuperBytes() {
+  public long secondSuperOffsetBytes() {
     return (ringOffset() - 1) * blockBytes;
   }
 
@@ -94,7 +94,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   }
 
   /** Position of an lsid's block on the device, in bytes. */
-  public long physicalBytes(long lsid) {
+  public long physicalOffsetBytes(long lsid) {
     return physicalBlock(lsid) * blockBytes;
   }
 
@@ -114,7 +114,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   }
 
   /** Number of blocks needed for this many sectors. The last block may be only partly used. */
-  public static long blocksOf(long sectors, int blockBytes) {
+  public static long sectorsToBlocks(long sectors, int blockBytes) {
     int sectorsEach = blockBytes / SECTOR_BYTES;
     return (sectors + sectorsEach - 1) / sectorsEach;
   }

@@ -61,11 +61,12 @@ public record LogRecord(
   }
 
   public LogRecord {
-    Optional<String> fault = fault(kind, offsetSectors, sizeSectors, lsidLocal);
+    Optional<String> fault = validationError(kind, offsetSectors, sizeSectors, lsidLocal);
     if (fault.isPresent()) throw new IllegalArgumentException(fault.get());
   }
 
-  static Optional<String> fault(Kind kind, long offsetSectors, long sizeSectors, int lsidLocal) {
+  static Optional<String> validationError(
+      Kind kind, long offsetSectors, long sizeSectors, int lsidLocal) {
     long most = kind == Kind.DISCARD ? DISCARD_SECTORS_MAX : SIZE_SECTORS_MAX;
     long least = kind == Kind.PADDING ? 0 : 1;
     if (sizeSectors < least || sizeSectors > most) {
@@ -87,7 +88,7 @@ public record LogRecord(
 
   /** Number of data blocks that this record occupies in its pack; 0 for a discard. */
   public int dataBlocks(int blockBytes) {
-    return kind == Kind.DISCARD ? 0 : (int) LogLayout.blocksOf(sizeSectors, blockBytes);
+    return kind == Kind.DISCARD ? 0 : (int) LogLayout.sectorsToBlocks(sizeSectors, blockBytes);
   }
 
   /** Number of bytes that the checksum covers; 0 unless the record is a write. */
@@ -96,7 +97,7 @@ public record LogRecord(
   }
 
   /** Whether the buffer's remaining bytes match this record's checksum. */
-  public boolean matches(ByteBuffer data, int salt) {
+  public boolean matchesChecksum(ByteBuffer data, int salt) {
     return kind != Kind.NORMAL
         || (data.remaining() == dataBytes() && WalbChecksum.of(data, salt) == checksum);
   }

@@ -17,7 +17,7 @@ public final class PackBuilder {
   private boolean padded;
 
   public PackBuilder(int blockBytes, long lsid) {
-    LogLayout.requireBlockBytes(blockBytes);
+    LogLayout.requireValidBlockSize(blockBytes);
     this.blockBytes = blockBytes;
     this.lsid = lsid;
   }

@@ -40,9 +40,9 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
   static final long END_LSID = -1;
 
   public PackHeader {
-    LogLayout.requireBlockBytes(blockBytes);
+    LogLayout.requireValidBlockSize(blockBytes);
     records = List.copyOf(records);
-    Optional<String> fault = fault(blockBytes, lsid, records);
+    Optional<String> fault = validationError(blockBytes, lsid, records);
     if (fault.isPresent()) throw new IllegalArgumentException(fault.get());
   }
 
@@ -51,7 +51,7 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     return (blockBytes - SIZE_BYTES) / LogRecord.SIZE_BYTES;
   }
 
-  static Optional<String> fault(int blockBytes, long lsid, List<LogRecord> records) {
+  static Optional<String> validationError(int blockBytes, long lsid, List<LogRecord> records) {
     if (records.isEmpty() || records.size() > recordsMax(blockBytes)) {
       return Optional.of(
           "%d records in a block of %d bytes, expected 1 to %d"
@@ -114,14 +114,14 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
   }
 
   /** Number of padding records: 0 or 1. */
-  public int paddings() {
+  public int paddingCount() {
     int count = 0;
     for (LogRecord record : records) if (record.kind() == LogRecord.Kind.PADDING) count++;
     return count;
   }
 
   /** This pack truncated to its first {@code count} records, to recover a torn pack. */
-  public PackHeader withFirst(int count) {
+  public PackHeader truncatedTo(int count) {
     return new PackHeader(blockBytes, lsid, records.subList(0, count));
   }
 
@@ -137,21 +137,21 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     into.order(ByteOrder.LITTLE_ENDIAN);
     into.putInt(at, 0).putShort(at + 4, (short) TYPE).putShort(at + 6, (short) dataBlocks());
     into.putLong(at + 8, lsid).putShort(at + 16, (short) records.size());
-    into.putShort(at + 18, (short) paddings()).putInt(at + 20, 0);
-    for (int i = 0; i < records.size(); i++) records.get(i).write(into, recordAt(at, i), lsid);
-    Fields.zero(into, recordAt(at, records.size()), at + blockBytes);
+    into.putShort(at + 18, (short) paddingCount()).putInt(at + 20, 0);
+    for (int i = 0; i < records.size(); i++) records.get(i).write(into, recordOffset(at, i), lsid);
+    BufferFields.zero(into, recordOffset(at, records.size()), at + blockBytes);
     into.putInt(at, WalbChecksum.of(into, at, blockBytes, salt));
     into.order(order).position(at + blockBytes);
   }
 
   static void writeEnd(ByteBuffer into, int blockBytes, int salt) {
-    ByteBuffer out = Fields.take(into, blockBytes);
-    Fields.zero(out, 0, blockBytes);
+    ByteBuffer out = BufferFields.nextSlice(into, blockBytes);
+    BufferFields.zero(out, 0, blockBytes);
     out.putShort(4, (short) TYPE).putLong(8, END_LSID);
     out.putInt(0, WalbChecksum.of(out, 0, blockBytes, salt));
   }
 
-  static int recordAt(int headerAt, int index) {
+  static int recordOffset(int headerAt, int index) {
     return headerAt + SIZE_BYTES + index * LogRecord.SIZE_BYTES;
   }
 }

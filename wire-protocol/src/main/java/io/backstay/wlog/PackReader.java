@@ -12,11 +12,11 @@ import java.util.Optional;
  *
  * @param blockBytes physical block size, 512 or 4096
  * @param salt salt of the log
- * @param paddings whether zero-length paddings are accepted
+ * @param paddingMode whether zero-length paddings are accepted
  */
-public record PackReader(int blockBytes, int salt, Paddings paddings) {
+public record PackReader(int blockBytes, int salt, PaddingMode paddingMode) {
   /** How zero-length paddings are handled. */
-  public enum Paddings {
+  public enum PaddingMode {
     /** Reject zero-length paddings. Backstay and the walb driver never write them. */
     FILLED,
     /** Accept zero-length paddings. Walb's test generators write them. */
@@ -24,11 +24,11 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
   }
 
   public PackReader {
-    LogLayout.requireBlockBytes(blockBytes);
+    LogLayout.requireValidBlockSize(blockBytes);
   }
 
   /** Reads the block at the buffer's position without advancing it. */
-  public PackReading read(ByteBuffer from, long expectedLsid) {
+  public PackReadResult read(ByteBuffer from, long expectedLsid) {
     ByteBuffer in = from.slice(from.position(), blockBytes).order(ByteOrder.LITTLE_ENDIAN);
     int type = in.getShort(4) & 0xffff;
     if (type != PackHeader.TYPE) {
@@ -39,7 +39,7 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
     int padded = in.getShort(18) & 0xffff;
     if (count == 0) {
       // Like walb, skip the checksum of an end block.
-      if (total == 0 && padded == 0) return new PackReading.End();
+      if (total == 0 && padded == 0) return new PackReadResult.End();
       return invalid("no records, but %d blocks of data and %d paddings", total, padded);
     }
     int left = WalbChecksum.of(in, 0, blockBytes, salt);
@@ -53,39 +53,39 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
       return invalid(
           "a valid header with lsid %s, expected %d", Long.toUnsignedString(lsid), expectedLsid);
     }
-    return records(in, lsid, total, count, padded);
+    return readRecords(in, lsid, total, count, padded);
   }
 
-  private PackReading records(ByteBuffer in, long lsid, int total, int count, int padded) {
+  private PackReadResult readRecords(ByteBuffer in, long lsid, int total, int count, int padded) {
     if (count > PackHeader.recordsMax(blockBytes)) {
       return invalid("%d records, at most %d fit", count, PackHeader.recordsMax(blockBytes));
     }
     List<LogRecord> records = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      int at = PackHeader.recordAt(0, i);
+      int at = PackHeader.recordOffset(0, i);
       int flags = in.getInt(at + 4);
       Optional<LogRecord.Kind> kind = LogRecord.Kind.ofFlags(flags);
       if (kind.isEmpty()) {
         return invalid("record %d has flags %08x, expected 1, 3 or 5", i, flags);
       }
-      Optional<String> fault = recordFault(in, at, kind.get(), lsid);
+      Optional<String> fault = recordError(in, at, kind.get(), lsid);
       if (fault.isPresent()) return invalid("record %d: %s", i, fault.get());
       records.add(
           new LogRecord(
               kind.get(), in.getInt(at), in.getLong(at + 8), size(in, at), lsidLocal(in, at)));
     }
-    Optional<String> fault = PackHeader.fault(blockBytes, lsid, records);
-    if (fault.isPresent()) return new PackReading.Invalid(fault.get());
+    Optional<String> fault = PackHeader.validationError(blockBytes, lsid, records);
+    if (fault.isPresent()) return new PackReadResult.Invalid(fault.get());
     PackHeader header = new PackHeader(blockBytes, lsid, records);
-    if (header.dataBlocks() != total || header.paddings() != padded) {
+    if (header.dataBlocks() != total || header.paddingCount() != padded) {
       return invalid(
           "the header declares %d blocks and %d paddings, but its records add up to %d and %d",
-          total, padded, header.dataBlocks(), header.paddings());
+          total, padded, header.dataBlocks(), header.paddingCount());
     }
-    return new PackReading.Pack(header);
+    return new PackReadResult.Pack(header);
   }
 
-  private Optional<String> recordFault(ByteBuffer in, int at, LogRecord.Kind kind, long packLsid) {
+  private Optional<String> recordError(ByteBuffer in, int at, LogRecord.Kind kind, long packLsid) {
     long lsid = in.getLong(at + 24);
     if (lsid - lsidLocal(in, at) != packLsid) {
       return Optional.of(
@@ -93,10 +93,10 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
               .formatted(
                   Long.toUnsignedString(lsid), lsidLocal(in, at), Long.toUnsignedString(packLsid)));
     }
-    if (kind == LogRecord.Kind.PADDING && size(in, at) == 0 && paddings == Paddings.FILLED) {
+    if (kind == LogRecord.Kind.PADDING && size(in, at) == 0 && paddingMode == PaddingMode.FILLED) {
       return Optional.of("a padding of length 0");
     }
-    return LogRecord.fault(kind, in.getLong(at + 8), size(in, at), lsidLocal(in, at));
+    return LogRecord.validationError(kind, in.getLong(at + 8), size(in, at), lsidLocal(in, at));
   }
 
   private static long size(ByteBuffer in, int recordAt) {
@@ -107,7 +107,7 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
     return in.getShort(recordAt + 20) & 0xffff;
   }
 
-  private static PackReading invalid(String found, Object... values) {
-    return new PackReading.Invalid(found.formatted(values));
+  private static PackReadResult invalid(String found, Object... values) {
+    return new PackReadResult.Invalid(found.formatted(values));
   }
 }

@@ -110,8 +110,8 @@ public record SuperSector(
 
   /** Writes one block at the buffer's position and advances the position. */
   public void write(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, blockBytes);
-    Fields.zero(out, 0, blockBytes);
+    ByteBuffer out = BufferFields.nextSlice(into, blockBytes);
+    BufferFields.zero(out, 0, blockBytes);
     out.putShort((short) TYPE).putShort((short) VERSION).putInt(0);
     out.putInt(LogLayout.SECTOR_BYTES).putInt(blockBytes).putInt(metadataBlocks).putInt(salt);
     uuid.write(out, out.position());
@@ -141,7 +141,7 @@ public record SuperSector(
     }
     int logical = in.getInt(8);
     int blockBytes = in.getInt(12);
-    if (logical != LogLayout.SECTOR_BYTES || !LogLayout.isBlockBytes(blockBytes)) {
+    if (logical != LogLayout.SECTOR_BYTES || !LogLayout.isValidBlockSize(blockBytes)) {
       throw new MalformedLogException(
           "logical block size %d, physical block size %d; expected logical 512, physical 512 or 4096"
               .formatted(logical, blockBytes));

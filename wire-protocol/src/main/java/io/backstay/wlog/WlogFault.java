@@ -13,10 +13,10 @@ public record WlogFault(long offsetBytes, long lsid, String found) {
    * stream.
    */
   public interface Sink {
-    void found(WlogFault fault) throws MalformedLogException;
+    void onFault(WlogFault fault) throws MalformedLogException;
 
     /** Stops the reader at the first error. */
-    static Sink refusing() {
+    static Sink failFast() {
       return fault -> {
         throw new MalformedLogException(fault.toString());
       };

@@ -34,7 +34,7 @@ public record WlogHeader(
   private static final long UNKNOWN = -1;
 
   public WlogHeader {
-    LogLayout.requireBlockBytes(blockBytes);
+    LogLayout.requireValidBlockSize(blockBytes);
     if (uuid == null || beginLsid < 0) {
       throw new IllegalArgumentException(
           "a wlog needs a uuid and must begin at a valid lsid, not at "
@@ -49,8 +49,8 @@ public record WlogHeader(
 
   /** Writes 4096 bytes at the buffer's position and advances the position. */
   public void write(ByteBuffer into) {
-    ByteBuffer out = Fields.take(into, SIZE_BYTES);
-    Fields.zero(out, 0, SIZE_BYTES);
+    ByteBuffer out = BufferFields.nextSlice(into, SIZE_BYTES);
+    BufferFields.zero(out, 0, SIZE_BYTES);
     out.putShort((short) TYPE).putShort((short) VERSION).putShort((short) SIZE_BYTES);
     out.putShort((short) 0).putInt(0).putInt(salt).putInt(LogLayout.SECTOR_BYTES);
     out.putInt(blockBytes);
@@ -60,7 +60,7 @@ public record WlogHeader(
   }
 
   /** Whether a block starts like a wlog header rather than a pack header. */
-  static boolean beginsAt(ByteBuffer block) {
+  static boolean isHeaderStart(ByteBuffer block) {
     // A wlog header stores its size at the offset where a pack stores its sector type, 3.
     return block.get(0) == TYPE
         && block.get(1) == 0

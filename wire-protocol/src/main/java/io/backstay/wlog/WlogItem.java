@@ -20,7 +20,7 @@ public sealed interface WlogItem {
    * @param blocks the record's blocks, whose first {@link LogRecord#dataBytes()} bytes are the data
    *     of the write; empty for a discard; valid until the next item is read
    */
-  record Io(long offsetBytes, PackHeader pack, LogRecord record, ByteBuffer blocks)
+  record IoRecord(long offsetBytes, PackHeader pack, LogRecord record, ByteBuffer blocks)
       implements WlogItem {}
 
   /**
@@ -28,10 +28,10 @@ public sealed interface WlogItem {
    *
    * @param lsid position after its last pack
    */
-  record End(long offsetBytes, long lsid, By by) implements WlogItem {}
+  record End(long offsetBytes, long lsid, EndReason reason) implements WlogItem {}
 
   /** The reason why a wlog ends. */
-  enum By {
+  enum EndReason {
     END_BLOCK,
     END_OF_STREAM,
     NEXT_WLOG

@@ -1,7 +1,7 @@
 package io.backstay.wlog;
 
-import io.backstay.wlog.PackReader.Paddings;
-import io.backstay.wlog.WlogItem.By;
+import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.WlogItem.EndReason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -25,7 +25,7 @@ public final class WlogReader {
   private static final int FIRST_BUFFER_BYTES = 64 * 1024;
 
   private final ReadableByteChannel in;
-  private final Paddings paddings;
+  private final PaddingMode paddingMode;
   private final WlogFault.Sink faults;
   private final ByteBuffer first = ByteBuffer.allocate(WlogHeader.SIZE_BYTES);
   private ByteBuffer data = ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES);
@@ -43,20 +43,20 @@ public final class WlogReader {
     /** A new header ended the current wlog; {@link #first} holds the start of that header. */
     NEXT,
     AFTER_END_BLOCK,
-    OVER
+    FINISHED
   }
 
   /** Stops at the first error, and rejects zero-length paddings. */
   public WlogReader(ReadableByteChannel in) {
-    this(in, Paddings.FILLED, WlogFault.Sink.refusing());
+    this(in, PaddingMode.FILLED, WlogFault.Sink.failFast());
   }
 
   /**
    * @param faults receives each error; if it does not throw, reading continues where possible
    */
-  public WlogReader(ReadableByteChannel in, Paddings paddings, WlogFault.Sink faults) {
+  public WlogReader(ReadableByteChannel in, PaddingMode paddingMode, WlogFault.Sink faults) {
     this.in = in;
-    this.paddings = paddings;
+    this.paddingMode = paddingMode;
     this.faults = faults;
   }
 
@@ -67,43 +67,43 @@ public final class WlogReader {
    *     faults} would accept the error
    */
   public Optional<WlogItem> next() throws IOException {
-    if (records.hasNext()) return io(records.next());
+    if (records.hasNext()) return readRecord(records.next());
     return switch (state) {
       case FIRST -> {
         fill(first.clear());
         yield Optional.of(begin(0, WlogHeader.read(first.flip())));
       }
       case PACK -> pack();
-      case NEXT -> another();
-      case AFTER_END_BLOCK -> fill(first.clear()) == 0 ? over() : another();
-      case OVER -> Optional.empty();
+      case NEXT -> readNextHeader();
+      case AFTER_END_BLOCK -> fill(first.clear()) == 0 ? finish() : readNextHeader();
+      case FINISHED -> Optional.empty();
     };
   }
 
   private WlogItem begin(long at, WlogHeader found) {
     header = found;
-    packs = new PackReader(found.blockBytes(), found.salt(), paddings);
+    packs = new PackReader(found.blockBytes(), found.salt(), paddingMode);
     lsid = found.beginLsid();
     state = State.PACK;
     return new WlogItem.Begin(at, found);
   }
 
   /** Reads the rest of a header, which must belong to the next wlog of this log. */
-  private Optional<WlogItem> another() throws IOException {
+  private Optional<WlogItem> readNextHeader() throws IOException {
     long at = offset - first.position();
     fill(first);
     WlogHeader found;
     try {
       found = WlogHeader.read(first.flip());
     } catch (MalformedLogException e) {
-      return fault(at, "after the end of a wlog: " + e.getMessage());
+      return reportFault(at, "after the end of a wlog: " + e.getMessage());
     }
     boolean follows =
         found.uuid().equals(header.uuid())
             && found.beginLsid() == lsid
             && found.blockBytes() == header.blockBytes();
     if (!follows) {
-      return fault(
+      return reportFault(
           at,
           "the next wlog has session %s, blocks of %d bytes, from lsid %d; expected %s, %d, %d"
               .formatted(
@@ -122,27 +122,27 @@ public final class WlogReader {
     ByteBuffer block = first.clear().limit(header.blockBytes());
     int got = fill(block);
     if (got == 0) {
-      state = State.OVER;
-      return end(at, By.END_OF_STREAM);
+      state = State.FINISHED;
+      return end(at, EndReason.END_OF_STREAM);
     }
     if (got < header.blockBytes()) {
-      return fault(
+      return reportFault(
           at, "the stream ends %d bytes into a %d-byte pack header".formatted(got, block.limit()));
     }
-    if (WlogHeader.beginsAt(block)) {
+    if (WlogHeader.isHeaderStart(block)) {
       first.limit(WlogHeader.SIZE_BYTES);
       state = State.NEXT;
-      return end(at, By.NEXT_WLOG);
+      return end(at, EndReason.NEXT_WLOG);
     }
     return switch (packs.read(block.flip(), lsid)) {
-      case PackReading.Invalid(String found) -> fault(at, found);
-      case PackReading.End() -> {
+      case PackReadResult.Invalid(String found) -> reportFault(at, found);
+      case PackReadResult.End() -> {
         state = State.AFTER_END_BLOCK;
-        yield end(at, By.END_BLOCK);
+        yield end(at, EndReason.END_BLOCK);
       }
-      case PackReading.Pack(PackHeader found) -> {
+      case PackReadResult.Pack(PackHeader found) -> {
         if (found.nextLsid() > header.endLsid().orElse(Long.MAX_VALUE)) {
-          yield fault(
+          yield reportFault(
               at,
               "a pack that extends to lsid %d, but the wlog's header says it ends at %d"
                   .formatted(found.nextLsid(), header.endLsid().getAsLong()));
@@ -154,18 +154,18 @@ public final class WlogReader {
     };
   }
 
-  private Optional<WlogItem> end(long at, By by) throws IOException {
+  private Optional<WlogItem> end(long at, EndReason reason) throws IOException {
     long reached = lsid;
     if (header.endLsid().isPresent() && header.endLsid().getAsLong() != reached) {
-      return fault(
+      return reportFault(
           at,
           "the wlog ends here, but its header says it extends to lsid "
               + header.endLsid().getAsLong());
     }
-    return Optional.of(new WlogItem.End(at, reached, by));
+    return Optional.of(new WlogItem.End(at, reached, reason));
   }
 
-  private Optional<WlogItem> io(LogRecord record) throws IOException {
+  private Optional<WlogItem> readRecord(LogRecord record) throws IOException {
     long at = offset;
     long recordLsid = pack.lsidOf(record);
     int bytes = record.dataBlocks(header.blockBytes()) * header.blockBytes();
@@ -176,12 +176,12 @@ public final class WlogReader {
     if (got < bytes) {
       records = List.<LogRecord>of().iterator();
       lsid = recordLsid;
-      return fault(
+      return reportFault(
           at, "the stream ends %d bytes into %s of %d bytes".formatted(got, record, bytes));
     }
     ByteBuffer blocks = data.slice(0, bytes);
-    if (!record.matches(blocks.slice(0, record.dataBytes()), header.salt())) {
-      faults.found(
+    if (!record.matchesChecksum(blocks.slice(0, record.dataBytes()), header.salt())) {
+      faults.onFault(
           new WlogFault(
               at,
               recordLsid,
@@ -193,16 +193,16 @@ public final class WlogReader {
                       record.checksum())));
     }
     if (!records.hasNext()) lsid = pack.nextLsid();
-    return Optional.of(new WlogItem.Io(at, pack, record, blocks));
+    return Optional.of(new WlogItem.IoRecord(at, pack, record, blocks));
   }
 
-  private Optional<WlogItem> fault(long at, String found) throws MalformedLogException {
-    faults.found(new WlogFault(at, lsid, found));
-    return over();
+  private Optional<WlogItem> reportFault(long at, String found) throws MalformedLogException {
+    faults.onFault(new WlogFault(at, lsid, found));
+    return finish();
   }
 
-  private Optional<WlogItem> over() {
-    state = State.OVER;
+  private Optional<WlogItem> finish() {
+    state = State.FINISHED;
     return Optional.empty();
   }
 

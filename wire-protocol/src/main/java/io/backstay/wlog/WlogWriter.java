@@ -14,7 +14,7 @@ public final class WlogWriter {
   private final WritableByteChannel out;
   private final WlogHeader header;
   private final ByteBuffer block;
-  private long lsid;
+  private long nextLsid;
   private long dataLeft;
   private boolean ended;
 
@@ -22,7 +22,7 @@ public final class WlogWriter {
     this.out = out;
     this.header = header;
     this.block = ByteBuffer.allocate(header.blockBytes());
-    this.lsid = header.beginLsid();
+    this.nextLsid = header.beginLsid();
   }
 
   /** Writes the file's header. */
@@ -35,15 +35,15 @@ public final class WlogWriter {
   }
 
   /** Position for the next pack. */
-  public long lsid() {
-    return lsid;
+  public long nextLsid() {
+    return nextLsid;
   }
 
   /** Writes a pack's header; its {@link PackHeader#dataBlocks()} blocks of data come next. */
-  public void pack(PackHeader pack) throws IOException {
+  public void writePackHeader(PackHeader pack) throws IOException {
     OptionalLong end = header.endLsid();
     require(
-        pack.lsid() == lsid && pack.blockBytes() == header.blockBytes(),
+        pack.lsid() == nextLsid && pack.blockBytes() == header.blockBytes(),
         "a pack at lsid %d with blocks of %d bytes".formatted(pack.lsid(), pack.blockBytes()));
     require(
         end.isEmpty() || pack.nextLsid() <= end.getAsLong(),
@@ -51,25 +51,25 @@ public final class WlogWriter {
     block.clear();
     pack.write(block, header.salt());
     write(block.flip());
-    lsid = pack.nextLsid();
+    nextLsid = pack.nextLsid();
     dataLeft = (long) pack.dataBlocks() * header.blockBytes();
   }
 
   /** Writes the next piece of the pack's data, from the buffer's position to its limit. */
-  public void data(ByteBuffer blocks) throws IOException {
+  public void writeData(ByteBuffer blocks) throws IOException {
     if (blocks.remaining() > dataLeft) {
       throw new IllegalStateException(
           "got %d bytes of data, but the pack before lsid %d has space for only %d"
-              .formatted(blocks.remaining(), lsid, dataLeft));
+              .formatted(blocks.remaining(), nextLsid, dataLeft));
     }
     dataLeft -= blocks.remaining();
     write(blocks);
   }
 
   /** Writes the block that ends a wlog. The channel stays open, so another wlog can follow. */
-  public void end() throws IOException {
+  public void finish() throws IOException {
     OptionalLong end = header.endLsid();
-    require(end.isEmpty() || end.getAsLong() == lsid, "the end");
+    require(end.isEmpty() || end.getAsLong() == nextLsid, "the end");
     block.clear();
     PackHeader.writeEnd(block, header.blockBytes(), header.salt());
     write(block.flip());
@@ -81,7 +81,7 @@ public final class WlogWriter {
     throw new IllegalStateException(
         "%s cannot be written here: %s is at lsid %d, with %d bytes of its pack still unwritten%s"
             .formatted(
-                what, header, lsid, dataLeft, ended ? ", and the wlog has already ended" : ""));
+                what, header, nextLsid, dataLeft, ended ? ", and the wlog has already ended" : ""));
   }
 
   private void write(ByteBuffer bytes) throws IOException {

@@ -29,7 +29,7 @@ public final class ReferenceChain {
       Optional<Diff> next =
           diffs.stream()
               .filter(diff -> diff.to().begin() <= gid && DiffChain.isApplicable(here, diff))
-              .min(DiffChain.PROGRESS);
+              .min(DiffChain.FURTHEST_FIRST);
       if (next.isEmpty()) return chain;
       chain.add(next.get());
       reached = DiffChain.apply(here, next.get());

@@ -2,7 +2,7 @@ package io.backstay.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.RemovalSummary.Mark;
+import io.backstay.model.RemovalSummary.PointId;
 import io.backstay.model.RemovalSummary.Row;
 import io.backstay.wire.Cbor;
 import java.time.Instant;
@@ -34,8 +34,8 @@ class RemovalSummaryTest {
     RemovalSummary summary = RemovalSummary.of(points(1_000_000, g -> g == 0 || g >= 900_000), 0);
     assertThat(summary.rows()).extracting(Row::points).containsExactly(1L, 899_999L, 100_000L);
     assertThat(summary.kept()).isEqualTo(100_001);
-    assertThat(summary.firstRemoved().map(Mark::gid)).contains(1L);
-    assertThat(summary.lastRemoved().map(Mark::gid)).contains(899_999L);
+    assertThat(summary.firstRemoved().map(PointId::gid)).contains(1L);
+    assertThat(summary.lastRemoved().map(PointId::gid)).contains(899_999L);
     assertThat(summary.nextGid()).isEmpty();
     assertThat(Cbor.read(Cbor.write(summary), RemovalSummary.class)).isEqualTo(summary);
   }

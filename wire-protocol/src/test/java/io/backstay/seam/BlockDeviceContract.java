@@ -63,7 +63,7 @@ public abstract class BlockDeviceContract {
         assertThat(read(device, range))
             .as("seed %d step %d range %s", seed, step, range)
             .isEqualTo(range.of(expected));
-        device.beginWriting(range.offset(), range.lengthBytes());
+        device.startWriteback(range.offset(), range.lengthBytes());
       }
       device.flush();
     }
@@ -80,25 +80,25 @@ public abstract class BlockDeviceContract {
     try (BlockDevice device = create(expected.length)) {
       for (int step = 0; step < 6; step++) change(device, expected, random);
       for (long offset = 0; offset < expected.length; offset += 64 * 1024) {
-        long next = device.nextData(offset);
+        long next = device.nextDataOffset(offset);
         assertThat(next).as("seed %d", seed).isBetween(offset, (long) expected.length);
         assertThat(next % device.alignmentBytes() == 0 || next == expected.length).isTrue();
         assertAllZero(Arrays.copyOfRange(expected, (int) offset, (int) next));
       }
-      assertThat(device.nextData(0)).isLessThan(expected.length);
+      assertThat(device.nextDataOffset(0)).isLessThan(expected.length);
     }
   }
 
   @Test
   void aWriteUsesTheBuffersPositionAndLimitAndAdvancesThePosition() throws IOException {
     try (BlockDevice device = create(MIB)) {
-      ByteBuffer buffer = BufferPool.aligned(3 * 4096);
+      ByteBuffer buffer = BufferPool.allocateAligned(3 * 4096);
       for (int i = 0; i < buffer.capacity(); i++) buffer.put(i, (byte) (i / 4096 + 1));
       buffer.position(4096).limit(8192);
       device.write(8192, buffer);
       assertThat(buffer.position()).isEqualTo(8192);
 
-      ByteBuffer back = BufferPool.aligned(3 * 4096);
+      ByteBuffer back = BufferPool.allocateAligned(3 * 4096);
       back.position(4096);
       device.read(4096, back);
       assertThat(back.position()).isEqualTo(back.limit());
@@ -111,18 +111,18 @@ public abstract class BlockDeviceContract {
   @Test
   void aRangeOutsideTheDeviceIsACallerBug() throws IOException {
     try (BlockDevice device = create(MIB)) {
-      ByteBuffer block = BufferPool.aligned(4096);
+      ByteBuffer block = BufferPool.allocateAligned(4096);
       assertThatThrownBy(() -> device.read(MIB, block))
           .isInstanceOf(IllegalArgumentException.class);
       assertThatThrownBy(() -> device.read(-4096, block))
           .isInstanceOf(IllegalArgumentException.class);
-      assertThatThrownBy(() -> device.write(MIB - 4096, BufferPool.aligned(8192)))
+      assertThatThrownBy(() -> device.write(MIB - 4096, BufferPool.allocateAligned(8192)))
           .isInstanceOf(IllegalArgumentException.class);
       assertThatThrownBy(() -> device.zero(4096, Long.MAX_VALUE))
           .isInstanceOf(IllegalArgumentException.class);
-      assertThatThrownBy(() -> device.nextData(MIB + 4096))
+      assertThatThrownBy(() -> device.nextDataOffset(MIB + 4096))
           .isInstanceOf(IllegalArgumentException.class);
-      assertThat(device.nextData(MIB)).isEqualTo(MIB);
+      assertThat(device.nextDataOffset(MIB)).isEqualTo(MIB);
     }
   }
 
@@ -134,14 +134,15 @@ public abstract class BlockDeviceContract {
         assertThat(read(device, new Range(0, 4))).containsExactly(0, 7, 7, 0);
         return;
       }
-      assertThatThrownBy(() -> device.read(1, BufferPool.aligned(4096)))
+      assertThatThrownBy(() -> device.read(1, BufferPool.allocateAligned(4096)))
           .isInstanceOf(IllegalArgumentException.class);
-      assertThatThrownBy(() -> device.write(0, BufferPool.aligned(1)))
+      assertThatThrownBy(() -> device.write(0, BufferPool.allocateAligned(1)))
           .isInstanceOf(IllegalArgumentException.class);
       assertThatThrownBy(() -> device.zero(0, 1)).isInstanceOf(IllegalArgumentException.class);
       assertThatThrownBy(() -> device.read(0, ByteBuffer.allocate(4096)))
           .isInstanceOf(IllegalArgumentException.class);
-      assertThatThrownBy(() -> device.read(0, BufferPool.aligned(8192).position(1).limit(4097)))
+      assertThatThrownBy(
+              () -> device.read(0, BufferPool.allocateAligned(8192).position(1).limit(4097)))
           .isInstanceOf(IllegalArgumentException.class);
     }
   }
@@ -149,8 +150,8 @@ public abstract class BlockDeviceContract {
   @Test
   void anEmptyRangeDoesNothing() throws IOException {
     try (BlockDevice device = create(MIB)) {
-      device.read(0, BufferPool.aligned(4096).limit(0));
-      device.write(MIB, BufferPool.aligned(4096).limit(0));
+      device.read(0, BufferPool.allocateAligned(4096).limit(0));
+      device.write(MIB, BufferPool.allocateAligned(4096).limit(0));
       device.zero(4096, 0);
       assertAllZero(contentOf(device));
     }
@@ -203,7 +204,7 @@ public abstract class BlockDeviceContract {
       Thread.currentThread().interrupt();
       write(device, 0, filled(4096, 9));
       device.zero(4096, 4096);
-      device.nextData(0);
+      device.nextDataOffset(0);
       device.flush();
       byte[] back = read(device, new Range(0, 4096));
       assertThat(Thread.interrupted()).isTrue();
@@ -243,7 +244,7 @@ public abstract class BlockDeviceContract {
       write(device, 0, filled(MIB, 1));
       grow(2 * MIB);
       assertThat(device.sizeBytes()).isEqualTo(MIB);
-      assertThat(device.remeasure()).isEqualTo(2 * MIB);
+      assertThat(device.refreshSize()).isEqualTo(2 * MIB);
       assertThat(device.sizeBytes()).isEqualTo(2 * MIB);
       assertAllZero(read(device, new Range(MIB, MIB)));
       write(device, MIB - 4096, filled(8192, 2));
@@ -263,7 +264,7 @@ public abstract class BlockDeviceContract {
       long before = device.sizeBytes();
       if (!anySize()) {
         assertThatThrownBy(() -> device.extend(2 * before)).isInstanceOf(IOException.class);
-        assertThat(device.remeasure()).isEqualTo(before);
+        assertThat(device.refreshSize()).isEqualTo(before);
         return;
       }
       write(device, 0, filled((int) before, 1));
@@ -285,7 +286,7 @@ public abstract class BlockDeviceContract {
     BlockDevice device = create(MIB);
     device.close();
     device.close();
-    assertThatThrownBy(() -> device.read(0, BufferPool.aligned(4096)))
+    assertThatThrownBy(() -> device.read(0, BufferPool.allocateAligned(4096)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("closed");
     assertThatThrownBy(device::flush)
@@ -311,7 +312,7 @@ public abstract class BlockDeviceContract {
   }
 
   static byte[] read(BlockDevice device, Range range) throws IOException {
-    ByteBuffer buffer = BufferPool.aligned(range.lengthBytes());
+    ByteBuffer buffer = BufferPool.allocateAligned(range.lengthBytes());
     device.read(range.offset(), buffer);
     byte[] bytes = new byte[range.lengthBytes()];
     buffer.flip().get(bytes);
@@ -323,7 +324,7 @@ public abstract class BlockDeviceContract {
   }
 
   static void write(BlockDevice device, long offset, byte[] content) throws IOException {
-    ByteBuffer buffer = BufferPool.aligned(content.length);
+    ByteBuffer buffer = BufferPool.allocateAligned(content.length);
     device.write(offset, buffer.put(content).flip());
   }
 

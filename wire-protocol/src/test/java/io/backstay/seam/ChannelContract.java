@@ -211,9 +211,9 @@ public abstract class ChannelContract {
       try (Channel ours = network(STORAGE).connect(listener.address());
           Channel theirs = accepted.get()) {
         CompletableFuture<Void> sending =
-            fork(() -> send(ours, Frame.of(new Message.Request(new Command.Describe()))));
+            fork(() -> send(ours, Frame.of(new Message.Request(new Command.DescribeServer()))));
         assertThat(theirs.receive().message())
-            .isEqualTo(new Message.Request(new Command.Describe()));
+            .isEqualTo(new Message.Request(new Command.DescribeServer()));
         sending.get();
       }
     }

@@ -27,8 +27,8 @@ public abstract class DirectoryContract {
   @Test
   void publishingReplacesTheOldContentAtomically() throws IOException {
     Directory directory = create();
-    directory.publish("state", bytes("old and longer"));
-    directory.publish("state", bytes("new"));
+    directory.writeAtomically("state", bytes("old and longer"));
+    directory.writeAtomically("state", bytes("new"));
     assertThat(directory.read("state")).isEqualTo(bytes("new"));
     assertThat(directory.list()).containsExactly("state");
   }
@@ -37,25 +37,26 @@ public abstract class DirectoryContract {
   void fileAndDirectoryNamesAreListedInSortedOrder() throws IOException {
     Directory directory = create();
     assertThat(directory.list()).isEmpty();
-    for (String name : new String[] {"b", "a.tmp", "A", "10", "9"}) directory.append(name).close();
+    for (String name : new String[] {"b", "a.tmp", "A", "10", "9"})
+      directory.openForAppend(name).close();
     directory.child("c");
     assertThat(directory.list()).containsExactly("10", "9", "A", "a.tmp", "b", "c");
-    assertThat(directory.has("b")).isTrue();
-    assertThat(directory.has("c")).isTrue();
-    assertThat(directory.has("d")).isFalse();
+    assertThat(directory.exists("b")).isTrue();
+    assertThat(directory.exists("c")).isTrue();
+    assertThat(directory.exists("d")).isFalse();
   }
 
   @Test
   void anAppendedFileGrowsAcrossReopeningAndCanBeTruncated() throws IOException {
     Directory directory = create();
-    try (AppendFile file = directory.append("log")) {
+    try (AppendFile file = directory.openForAppend("log")) {
       assertThat(file.sizeBytes()).isZero();
       ByteBuffer content = ByteBuffer.wrap(bytes("xfirst,y")).position(1).limit(7);
       file.append(content);
       assertThat(content.hasRemaining()).isFalse();
       file.sync();
     }
-    try (AppendFile file = directory.append("log")) {
+    try (AppendFile file = directory.openForAppend("log")) {
       assertThat(file.sizeBytes()).isEqualTo(6);
       file.append(ByteBuffer.wrap(bytes("second")));
       ByteBuffer direct = ByteBuffer.allocateDirect(6).put(bytes(",third")).flip();
@@ -74,7 +75,7 @@ public abstract class DirectoryContract {
     Directory directory = create();
     byte[] content = new byte[5_000_001];
     new java.util.Random(3).nextBytes(content);
-    try (AppendFile file = directory.append("large")) {
+    try (AppendFile file = directory.openForAppend("large")) {
       file.append(ByteBuffer.wrap(content));
       file.append(ByteBuffer.wrap(content));
     }
@@ -87,7 +88,7 @@ public abstract class DirectoryContract {
 
   @Test
   void aFileCannotBeTruncatedPastItsEnd() throws IOException {
-    try (AppendFile file = create().append("log")) {
+    try (AppendFile file = create().openForAppend("log")) {
       assertThatThrownBy(() -> file.truncate(1)).isInstanceOf(IllegalArgumentException.class);
     }
   }
@@ -95,8 +96,8 @@ public abstract class DirectoryContract {
   @Test
   void aRenameReplacesTheTargetAndRemovesTheOldName() throws IOException {
     Directory directory = create();
-    directory.publish("a", bytes("1"));
-    directory.publish("b", bytes("2"));
+    directory.writeAtomically("a", bytes("1"));
+    directory.writeAtomically("b", bytes("2"));
     directory.rename("a", "b");
     assertThat(directory.list()).containsExactly("b");
     assertThat(directory.read("b")).isEqualTo(bytes("1"));
@@ -107,10 +108,10 @@ public abstract class DirectoryContract {
   @Test
   void aDirectoryIsRenamedWithItsContentButNeverReplaced() throws IOException {
     Directory directory = create();
-    directory.child("old").publish("x", bytes("1"));
+    directory.child("old").writeAtomically("x", bytes("1"));
     directory.rename("old", "new");
     assertThat(directory.child("new").read("x")).isEqualTo(bytes("1"));
-    directory.publish("file", bytes("2"));
+    directory.writeAtomically("file", bytes("2"));
     directory.child("empty");
     assertThatThrownBy(() -> directory.rename("file", "empty"))
         .isInstanceOf(FileAlreadyExistsException.class);
@@ -119,9 +120,9 @@ public abstract class DirectoryContract {
   @Test
   void deletingRemovesEverythingBelowAndNothingElse() throws IOException {
     Directory directory = create();
-    directory.child("a").child("b").publish("c", bytes("1"));
-    directory.child("a").publish("d", bytes("1"));
-    directory.publish("ab", bytes("1"));
+    directory.child("a").child("b").writeAtomically("c", bytes("1"));
+    directory.child("a").writeAtomically("d", bytes("1"));
+    directory.writeAtomically("ab", bytes("1"));
     directory.delete("a");
     directory.delete("a");
     assertThat(directory.list()).containsExactly("ab");
@@ -140,10 +141,10 @@ public abstract class DirectoryContract {
   @Test
   void filesAndDirectoriesAreNotInterchangeable() throws IOException {
     Directory directory = create();
-    directory.publish("file", bytes("1"));
+    directory.writeAtomically("file", bytes("1"));
     directory.child("folder");
     assertThatThrownBy(() -> directory.child("file")).isInstanceOf(NotDirectoryException.class);
-    assertThatThrownBy(() -> directory.append("folder")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> directory.openForAppend("folder")).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> directory.read("folder")).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> directory.openDevice("folder")).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> directory.createDevice("folder", 1)).isInstanceOf(IOException.class);
@@ -154,7 +155,8 @@ public abstract class DirectoryContract {
   @ValueSource(strings = {"", ".", "..", ".hidden", "a/b", "/", "nul\0"})
   void invalidNamesAreRefused(String name) throws IOException {
     Directory directory = create();
-    assertThatThrownBy(() -> directory.append(name)).isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> directory.openForAppend(name))
+        .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> directory.delete(name)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> directory.child(name)).isInstanceOf(IllegalArgumentException.class);
   }
@@ -162,8 +164,8 @@ public abstract class DirectoryContract {
   @Test
   void theLongestNameIsAcceptedAndALongerOneIsRefused() throws IOException {
     Directory directory = create();
-    directory.append("n".repeat(200)).close();
-    assertThatThrownBy(() -> directory.append("n".repeat(201)))
+    directory.openForAppend("n".repeat(200)).close();
+    assertThatThrownBy(() -> directory.openForAppend("n".repeat(201)))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -179,7 +181,7 @@ public abstract class DirectoryContract {
   @Test
   void aNewDeviceIsZeroedAndReplacesTheExistingFile() throws IOException {
     Directory directory = create();
-    directory.publish("image", bytes("old"));
+    directory.writeAtomically("image", bytes("old"));
     try (BlockDevice device = directory.createDevice("image", 1 << 20)) {
       BlockDeviceContract.assertAllZero(BlockDeviceContract.contentOf(device));
       BlockDeviceContract.write(device, 4096, BlockDeviceContract.filled(4096, 1));
@@ -207,12 +209,12 @@ public abstract class DirectoryContract {
   @Test
   void aProcessCrashLosesNothing() throws IOException {
     Directory directory = create();
-    directory.child("below").append("empty").close();
-    AppendFile log = directory.append("log");
+    directory.child("below").openForAppend("empty").close();
+    AppendFile log = directory.openForAppend("log");
     log.append(ByteBuffer.wrap(bytes("text")));
     BlockDevice device = directory.createDevice("image", 1 << 20);
     BlockDeviceContract.write(device, 8192, BlockDeviceContract.filled(4096, 3));
-    directory.publish("gone", bytes("1"));
+    directory.writeAtomically("gone", bytes("1"));
     directory.delete("gone");
 
     Directory again = afterProcessDeath();
@@ -228,7 +230,7 @@ public abstract class DirectoryContract {
   void anInterruptDisturbsNoOperationAndIsPreserved() throws IOException {
     Directory directory = create();
     Thread.currentThread().interrupt();
-    directory.publish("state", bytes("1"));
+    directory.writeAtomically("state", bytes("1"));
     directory.child("c").sync();
     byte[] content = directory.read("state");
     directory.createDevice("image", 4096).close();
@@ -241,7 +243,7 @@ public abstract class DirectoryContract {
   @Test
   void aScanVisitsEachNameOnceAndMayDeleteIt() throws IOException {
     Directory directory = create();
-    for (int i = 0; i < 20; i++) directory.append("file" + i).close();
+    for (int i = 0; i < 20; i++) directory.openForAppend("file" + i).close();
     List<String> names = directory.list();
     List<String> visited = new ArrayList<>();
     directory.scan(name -> {

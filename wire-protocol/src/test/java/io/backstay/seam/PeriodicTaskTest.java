@@ -14,14 +14,14 @@ import org.junit.jupiter.api.Test;
 
 class PeriodicTaskTest {
   private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
-  private final MonitoredTime time = new MonitoredTime(clock);
+  private final MonitoredEnv time = new MonitoredEnv(clock);
 
   @Test
   void aTaskOutlivesUncheckedExceptions() throws Exception {
     CountDownLatch runs = new CountDownLatch(3);
     PeriodicTask task =
         new PeriodicTask(
-                Time.system(),
+                Env.system(),
                 "sweep",
                 Duration.ZERO,
                 () -> {

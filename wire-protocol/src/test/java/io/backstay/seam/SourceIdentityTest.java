@@ -6,14 +6,14 @@ import org.junit.jupiter.api.Test;
 
 class SourceIdentityTest {
   private static boolean mayGrow(String device) {
-    return new SourceIdentity(device, "").mayGrow();
+    return new SourceIdentity(device, "").canAutoGrow();
   }
 
   /** A block device with a different size may be a different device. */
   @Test
   void volumesGrowWithTheirFilesAndVirtualMachineDisks() {
     assertThat(mayGrow("file 12 34")).isTrue();
-    assertThat(mayGrow(Devices.DISK_OF_VM + "be1293b6: vda")).isTrue();
+    assertThat(mayGrow(DeviceProvider.DISK_OF_VM + "be1293b6: vda")).isTrue();
     assertThat(mayGrow("serial 4711")).isFalse();
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
@@ -25,7 +25,7 @@ public final class Await {
       if (System.nanoTime() - start > timeout.toNanos())
         throw new AssertionError("timed out waiting for: " + description);
       try {
-        Time.system().sleep(interval);
+        Env.system().sleep(interval);
       } catch (InterruptedException e) {
         throw new AssertionError(e);
       }

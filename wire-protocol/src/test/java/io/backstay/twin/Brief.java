@@ -1,32 +1,32 @@
 package io.backstay.twin;
 
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.ReleaseOn;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
-import io.backstay.model.Revocations;
+import io.backstay.model.RevocationList;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
-import io.backstay.model.Waiting;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WaitReason;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.DiskFacts;
+import io.backstay.wire.DiskInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Reply.ChainFacts;
-import io.backstay.wire.Reply.RetentionFacts;
-import io.backstay.wire.Reply.ShippingFacts;
+import io.backstay.wire.Reply.ChainInfo;
+import io.backstay.wire.Reply.RetentionInfo;
+import io.backstay.wire.Reply.ShippingInfo;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -50,9 +50,9 @@ public final class Brief {
       long bytesResent,
       Instant started,
       Instant lastProgress,
-      Optional<Waiting> waiting,
+      Optional<WaitReason> waiting,
       Optional<WorkResult> result,
-      Optional<Refusal> refusal,
+      Optional<ErrorInfo> refusal,
       RequestingRun asker) {
     return new OperationReport(
         operation,
@@ -101,23 +101,27 @@ public final class Brief {
   }
 
   /** Without a limit for diffs. */
-  public static Shipping shipping(
-      List<String> proxies, ReleaseOn releaseOn, Compression compression, long bytesPerSecondMax) {
-    return new Shipping(proxies, releaseOn, compression, bytesPerSecondMax, 0L);
+  public static ShippingSettings shipping(
+      List<String> proxies,
+      LogReleasePolicy releasePolicy,
+      Compression compression,
+      long bytesPerSecondMax) {
+    return new ShippingSettings(proxies, releasePolicy, compression, bytesPerSecondMax, 0L);
   }
 
-  public static LogPlan logPlan(String path, long sizeBytes, long tailBytes) {
-    return new LogPlan(path, sizeBytes, tailBytes, OnLogFull.OVERFLOW, LogPlan.CUT_SECONDS);
+  public static WriteLogConfig logPlan(String path, long sizeBytes, long tailBytes) {
+    return new WriteLogConfig(
+        path, sizeBytes, tailBytes, LogFullPolicy.OVERFLOW, WriteLogConfig.CUT_SECONDS);
   }
 
   /** The records from the catalog itself. */
   public static CatalogView catalogView(
-      CatalogMark mark,
+      CatalogVersion mark,
       String group,
       Instant confirmed,
       List<ServerRecord> servers,
-      Map<String, ProtectionRecord> volumes,
-      Map<String, Signed> signed,
+      Map<String, VolumeRecord> volumes,
+      Map<String, SignedContent> signed,
       List<Reservation> reservations) {
     return new CatalogView(
         mark,
@@ -128,7 +132,7 @@ public final class Brief {
         signed,
         reservations,
         List.of(),
-        Revocations.NONE,
+        RevocationList.NONE,
         false,
         Optional.empty(),
         Optional.empty());
@@ -139,29 +143,29 @@ public final class Brief {
   }
 
   /** For an archive without known damage. */
-  public static Reply.ArchiveFacts archiveFacts(
+  public static Reply.ArchiveVolumeInfo archiveInfo(
       Optional<Point> newest,
-      Optional<ChainFacts> chain,
+      Optional<ChainInfo> chain,
       Optional<Long> storedBytes,
       Optional<Instant> proven) {
-    return new Reply.ArchiveFacts(
+    return new Reply.ArchiveVolumeInfo(
         newest,
         chain,
         storedBytes,
         proven,
         Optional.empty(),
         List.of(),
-        RetentionFacts.NONE,
+        RetentionInfo.NONE,
         Optional.empty());
   }
 
   /** For a file system without a fixed number of inodes. */
-  public static DiskFacts diskFacts(long freeBytes, long totalBytes, Optional<Long> secondsToFull) {
-    return new DiskFacts(freeBytes, totalBytes, secondsToFull, Optional.empty(), Optional.empty());
+  public static DiskInfo diskInfo(long freeBytes, long totalBytes, Optional<Long> secondsToFull) {
+    return new DiskInfo(freeBytes, totalBytes, secondsToFull, Optional.empty(), Optional.empty());
   }
 
   /** For a healthy log when only the session number is known. */
-  public static Reply.LogFacts logFacts(
+  public static Reply.LogInfo logInfo(
       String nbdUri,
       long usedBytes,
       long capacityBytes,
@@ -174,8 +178,8 @@ public final class Brief {
       Optional<Instant> givenUp,
       int cuts,
       Optional<Cut> newestCut,
-      Optional<ShippingFacts> shipping) {
-    return new Reply.LogFacts(
+      Optional<ShippingInfo> shipping) {
+    return new Reply.LogInfo(
         nbdUri,
         usedBytes,
         capacityBytes,
@@ -198,10 +202,10 @@ public final class Brief {
   }
 
   public static Reply.CatalogRecords catalogRecords(
-      CatalogMark mark,
+      CatalogVersion mark,
       String group,
       List<ServerRecord> servers,
-      List<Signed> protections,
+      List<SignedContent> protections,
       List<Reservation> reservations) {
     return new Reply.CatalogRecords(
         mark,
@@ -212,6 +216,6 @@ public final class Brief {
         reservations,
         List.of(),
         List.of(),
-        Revocations.NONE);
+        RevocationList.NONE);
   }
 }

@@ -18,14 +18,14 @@ public enum FileDamage {
     @Override
     public void on(Directory directory, String file) throws IOException {
       directory.read(file);
-      directory.publish(file, new byte[0]);
+      directory.writeAtomically(file, new byte[0]);
     }
   },
   HALF {
     @Override
     public void on(Directory directory, String file) throws IOException {
       byte[] content = directory.read(file);
-      directory.publish(file, Arrays.copyOf(content, content.length / 2));
+      directory.writeAtomically(file, Arrays.copyOf(content, content.length / 2));
     }
   },
   ONE_BIT {
@@ -33,7 +33,7 @@ public enum FileDamage {
     public void on(Directory directory, String file) throws IOException {
       byte[] content = directory.read(file);
       content[content.length / 2] ^= 1;
-      directory.publish(file, content);
+      directory.writeAtomically(file, content);
     }
   };
 

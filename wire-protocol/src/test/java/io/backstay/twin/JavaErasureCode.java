@@ -1,6 +1,6 @@
 package io.backstay.twin;
 
-import io.backstay.model.PoolScheme;
+import io.backstay.model.ErasureScheme;
 import io.backstay.seam.ErasureCode;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -25,7 +25,7 @@ public final class JavaErasureCode implements ErasureCode {
 
   private final int data;
 
-  public JavaErasureCode(PoolScheme scheme) {
+  public JavaErasureCode(ErasureScheme scheme) {
     this.data = scheme.data();
   }
 

@@ -1,8 +1,8 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.locks.Condition;
@@ -13,12 +13,12 @@ import java.util.random.RandomGeneratorFactory;
  * A clock that only the test advances. Threads are real virtual threads, so their order is not
  * controlled.
  */
-public final class ManualTime implements Time {
-  private final Guard lock = new Guard();
+public final class ManualTime implements Env {
+  private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private final RandomGenerator random;
   private final Instant start;
-  private long nanos;
+  private long nanoTime;
 
   public ManualTime(Instant start, long seed) {
     this.start = start;
@@ -27,21 +27,21 @@ public final class ManualTime implements Time {
 
   /** Advances the time, and wakes all threads whose wait is over. */
   public void advance(Duration duration) {
-    try (var _ = lock.hold()) {
-      nanos += duration.toNanos();
+    try (var _ = lock.acquire()) {
+      nanoTime += duration.toNanos();
       changed.signalAll();
     }
   }
 
   @Override
   public Instant now() {
-    return start.plusNanos(nanos());
+    return start.plusNanos(nanoTime());
   }
 
   @Override
-  public long nanos() {
-    try (var _ = lock.hold()) {
-      return nanos;
+  public long nanoTime() {
+    try (var _ = lock.acquire()) {
+      return nanoTime;
     }
   }
 
@@ -51,13 +51,13 @@ public final class ManualTime implements Time {
   }
 
   @Override
-  public Gate gate() {
+  public WakeSignal newSignal() {
     return new ManualGate();
   }
 
   @Override
   public Thread fork(String name, Runnable body) {
-    return Time.system().fork(name, body);
+    return Env.system().fork(name, body);
   }
 
   @Override
@@ -65,12 +65,12 @@ public final class ManualTime implements Time {
     return random;
   }
 
-  private final class ManualGate implements Gate {
+  private final class ManualGate implements WakeSignal {
     private boolean opened;
 
     @Override
-    public void open() {
-      try (var _ = lock.hold()) {
+    public void signal() {
+      try (var _ = lock.acquire()) {
         opened = true;
         changed.signalAll();
       }
@@ -78,9 +78,9 @@ public final class ManualTime implements Time {
 
     @Override
     public boolean await(Duration atMost) throws InterruptedException {
-      try (var _ = lock.holdInterruptibly()) {
-        long until = nanos + Math.max(0, atMost.toNanos());
-        while (!opened && nanos < until) changed.await();
+      try (var _ = lock.acquireInterruptibly()) {
+        long until = nanoTime + Math.max(0, atMost.toNanos());
+        while (!opened && nanoTime < until) changed.await();
         boolean was = opened;
         opened = false;
         return was;

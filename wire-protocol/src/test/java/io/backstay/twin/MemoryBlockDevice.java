@@ -31,16 +31,16 @@ final class MemoryBlockDevice implements BlockDevice {
   }
 
   @Override
-  public long remeasure() throws IOException {
+  public long refreshSize() throws IOException {
     return sizeBytes.accumulateAndGet(file.sizeBytes(), Math::max);
   }
 
   @Override
   public void extend(long newSizeBytes) throws IOException {
     requireWritable();
-    requireLonger(remeasure(), newSizeBytes);
+    requireNoShrink(refreshSize(), newSizeBytes);
     file.extend(newSizeBytes);
-    remeasure();
+    refreshSize();
   }
 
   @Override
@@ -75,7 +75,7 @@ final class MemoryBlockDevice implements BlockDevice {
   }
 
   @Override
-  public long nextData(long offset) throws IOException {
+  public long nextDataOffset(long offset) throws IOException {
     requireRange(offset, 0);
     long end = sizeBytes();
     long next = file.nextData(offset);
@@ -83,7 +83,7 @@ final class MemoryBlockDevice implements BlockDevice {
   }
 
   @Override
-  public void beginWriting(long offset, long lengthBytes) throws IOException {
+  public void startWriteback(long offset, long lengthBytes) throws IOException {
     requireRange(offset, lengthBytes);
     file.beginWriting(offset, lengthBytes);
   }

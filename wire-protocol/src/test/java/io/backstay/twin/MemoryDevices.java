@@ -1,11 +1,11 @@
 package io.backstay.twin;
 
+import io.backstay.seam.BlankDeviceProbe;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.DeviceProvider;
 import io.backstay.seam.DeviceStack;
-import io.backstay.seam.Devices;
-import io.backstay.seam.Emptiness;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.InUseException;
 import io.backstay.seam.UnusablePathException;
@@ -22,7 +22,7 @@ import java.util.Set;
 /**
  * The files and block devices of a {@link MemoryDisk} by absolute path, as one process sees them.
  */
-final class MemoryDevices implements Devices {
+final class MemoryDevices implements DeviceProvider {
   private final MemoryDisk disk;
   private final MemoryDisk.Mount mount;
 
@@ -32,14 +32,14 @@ final class MemoryDevices implements Devices {
   }
 
   @Override
-  public DeviceFacts examine(String path) throws IOException {
+  public DeviceInfo examine(String path) throws IOException {
     Optional<MemoryFile> found = operate("examine", path, () -> find(path));
-    if (found.isEmpty()) return DeviceFacts.absent(path);
+    if (found.isEmpty()) return DeviceInfo.absent(path);
     MemoryFile file = found.get();
     boolean block = file.isBlockDevice();
-    return new DeviceFacts(
+    return new DeviceInfo(
         path,
-        block ? DeviceFacts.Kind.BLOCK_DEVICE : DeviceFacts.Kind.FILE,
+        block ? DeviceInfo.Kind.BLOCK_DEVICE : DeviceInfo.Kind.FILE,
         file.sizeBytes(),
         block ? "259:" + file.inode() : "8:1:" + file.inode(),
         block ? holdsNothing(path) : file.sizeBytes() == 0);
@@ -62,7 +62,7 @@ final class MemoryDevices implements Devices {
   }
 
   @Override
-  public BlockDevice openAlone(String path, Caching caching) throws IOException {
+  public BlockDevice openExclusive(String path, CacheMode caching) throws IOException {
     return operate(
         "open-alone",
         path,
@@ -73,7 +73,7 @@ final class MemoryDevices implements Devices {
                 "cannot open " + path + " for this alone: somebody else has it so");
           if (file.isWrittenBeside(mount))
             throw new InUseException("cannot write to " + path + ": another process uses it");
-          int alignment = caching == Caching.CACHED ? 1 : disk.alignmentBytes();
+          int alignment = caching == CacheMode.CACHED ? 1 : disk.alignmentBytes();
           MemoryOpenFile open = new MemoryOpenFile(disk, mount, path, file, alignment);
           file.claim(open);
           file.write(open);
@@ -82,10 +82,11 @@ final class MemoryDevices implements Devices {
   }
 
   @Override
-  public BlockDevice openAlone(String path, String identity, Caching caching) throws IOException {
+  public BlockDevice openExclusive(String path, String identity, CacheMode caching)
+      throws IOException {
     if (!examine(path).identity().equals(identity))
       throw new UnusablePathException(path + " was replaced by another file");
-    return openAlone(path, caching);
+    return openExclusive(path, caching);
   }
 
   @Override
@@ -119,15 +120,15 @@ final class MemoryDevices implements Devices {
     return freeze(path).map(device -> new Frozen(device, disk.bitmap()));
   }
 
-  private record Frozen(BlockDevice device, Optional<Changes> bitmap) implements FrozenDisk {
+  private record Frozen(BlockDevice device, Optional<ChangedExtents> bitmap) implements FrozenDisk {
     @Override
-    public Optional<Changes> since(ChangeStamp earlier) {
+    public Optional<ChangedExtents> changesSince(ChangeStamp earlier) {
       return bitmap;
     }
   }
 
   @Override
-  public boolean cloneAs(String from, String to) throws IOException {
+  public boolean cloneFile(String from, String to) throws IOException {
     return operate(
         "clone",
         from,
@@ -162,7 +163,7 @@ final class MemoryDevices implements Devices {
 
   /** There are no links here, and no devices on top of others. */
   @Override
-  public DeviceStack stack(String path) throws IOException {
+  public DeviceStack deviceStack(String path) throws IOException {
     return operate(
         "stack",
         path,
@@ -204,7 +205,7 @@ final class MemoryDevices implements Devices {
 
   private boolean holdsNothing(String path) throws IOException {
     try (BlockDevice device = openReadOnly(path)) {
-      return Emptiness.whatIsOn(device).isEmpty();
+      return BlankDeviceProbe.detectContent(device).isEmpty();
     }
   }
 
@@ -306,7 +307,7 @@ final class MemoryDevices implements Devices {
 
   /** The twin keeps no times, so its files count as old. */
   @Override
-  public Optional<Instant> modified(String path) {
+  public Optional<Instant> lastModified(String path) {
     return Optional.of(Instant.EPOCH);
   }
 }

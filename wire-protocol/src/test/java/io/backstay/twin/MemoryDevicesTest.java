@@ -1,14 +1,14 @@
 package io.backstay.twin;
 
 import io.backstay.seam.AppendFile;
-import io.backstay.seam.Devices;
-import io.backstay.seam.DevicesContract;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.DeviceProviderContract;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 
-class MemoryDevicesTest extends DevicesContract {
+class MemoryDevicesTest extends DeviceProviderContract {
   private final MemoryDisk disk = new MemoryDisk();
 
   @BeforeEach
@@ -19,7 +19,7 @@ class MemoryDevicesTest extends DevicesContract {
   }
 
   @Override
-  protected Devices devices() {
+  protected DeviceProvider devices() {
     return disk.devices();
   }
 
@@ -40,7 +40,8 @@ class MemoryDevicesTest extends DevicesContract {
 
   @Override
   protected void shorten(String path, long sizeBytes) throws IOException {
-    try (AppendFile file = disk.directory("/data").append(path.substring("/data/".length()))) {
+    try (AppendFile file =
+        disk.directory("/data").openForAppend(path.substring("/data/".length()))) {
       file.truncate(sizeBytes);
     }
   }

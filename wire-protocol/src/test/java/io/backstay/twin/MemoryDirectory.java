@@ -3,7 +3,7 @@ package io.backstay.twin;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryNotEmptyException;
@@ -51,7 +51,7 @@ final class MemoryDirectory implements Directory {
   }
 
   @Override
-  public boolean has(String name) throws IOException {
+  public boolean exists(String name) throws IOException {
     return operate("has", name, () -> folder.has(name));
   }
 
@@ -75,7 +75,7 @@ final class MemoryDirectory implements Directory {
   }
 
   @Override
-  public AppendFile append(String name) throws IOException {
+  public AppendFile openForAppend(String name) throws IOException {
     return operate(
         "append",
         name,
@@ -107,7 +107,7 @@ final class MemoryDirectory implements Directory {
 
   @Override
   public void rename(String from, String to) throws IOException {
-    Directory.requireName(to);
+    Directory.requireValidName(to);
     operate(
         "rename to " + to,
         from,
@@ -161,7 +161,7 @@ final class MemoryDirectory implements Directory {
   }
 
   @Override
-  public Optional<Inodes> inodes() {
+  public Optional<InodeCounts> inodes() {
     return disk.inodes();
   }
 
@@ -176,7 +176,7 @@ final class MemoryDirectory implements Directory {
 
   private <T> T operate(String operation, String name, MemoryDisk.Action<T> action)
       throws IOException {
-    return disk.operate(mount, operation + " " + pathOf(Directory.requireName(name)), action);
+    return disk.operate(mount, operation + " " + pathOf(Directory.requireValidName(name)), action);
   }
 
   private void make(String name, MemoryNode node) throws IOException {

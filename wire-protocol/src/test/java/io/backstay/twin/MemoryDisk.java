@@ -1,12 +1,12 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Devices;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.DeviceProvider;
 import io.backstay.seam.Directory;
 import io.backstay.seam.FrozenDisk;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import io.backstay.seam.NoSpaceException;
-import io.backstay.seam.SharedMemories;
+import io.backstay.seam.SharedMemoryStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ public final class MemoryDisk {
   /** Alignment that the devices require by default: the strictest one that the interface allows. */
   public static final int ALIGNMENT_BYTES = 4096;
 
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final int alignmentBytes;
   private final DiskFaults faults = new DiskFaults();
   private MemoryFolder root = new MemoryFolder(1);
@@ -51,7 +51,7 @@ public final class MemoryDisk {
   private volatile long inodesMax = Long.MAX_VALUE;
   private long fileSystemBytes = Long.MAX_VALUE;
   private boolean reflinks;
-  private volatile Optional<FrozenDisk.Changes> bitmap = Optional.empty();
+  private volatile Optional<FrozenDisk.ChangedExtents> bitmap = Optional.empty();
   private boolean stamps = true;
   private boolean faultsAct = true;
   private final Map<String, MemoryShared.Pages> shared = new TreeMap<>();
@@ -90,11 +90,11 @@ public final class MemoryDisk {
           () -> new MemoryDirectory(MemoryDisk.this, this, path, folders(absolute(path))));
     }
 
-    public Devices devices() {
+    public DeviceProvider devices() {
       return new MemoryDevices(MemoryDisk.this, this);
     }
 
-    public SharedMemories sharedMemories() {
+    public SharedMemoryStore sharedMemories() {
       return new MemorySharedMemories(MemoryDisk.this, this);
     }
 
@@ -137,12 +137,12 @@ public final class MemoryDisk {
   }
 
   /** For the only process of this host. */
-  public Devices devices() {
+  public DeviceProvider devices() {
     return current().devices();
   }
 
   /** For the only process of this host. */
-  public SharedMemories sharedMemories() {
+  public SharedMemoryStore sharedMemories() {
     return current().sharedMemories();
   }
 
@@ -235,7 +235,7 @@ public final class MemoryDisk {
   }
 
   /** From now on, frozen files report only these changes, like the disks of a virtual machine. */
-  public void reportChanges(FrozenDisk.Changes changes) {
+  public void reportChanges(FrozenDisk.ChangedExtents changes) {
     canFreeze(true);
     bitmap = Optional.of(changes);
   }
@@ -289,7 +289,7 @@ public final class MemoryDisk {
 
   <T> T operate(Mount mount, String operation, Action<T> action) throws IOException {
     hook.accept(operation);
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (mount.dead)
         throw new ProcessDiedError(mount.process + " is dead; it tried: " + operation);
       return action.run();
@@ -304,7 +304,7 @@ public final class MemoryDisk {
     return faultsAct ? faults : DiskFaults.NONE;
   }
 
-  Optional<FrozenDisk.Changes> bitmap() {
+  Optional<FrozenDisk.ChangedExtents> bitmap() {
     return bitmap;
   }
 
@@ -350,10 +350,10 @@ public final class MemoryDisk {
     inodesMax = total;
   }
 
-  Optional<Inodes> inodes() {
+  Optional<InodeCounts> inodes() {
     if (inodesMax == Long.MAX_VALUE) return Optional.empty();
     return locked(
-        () -> Optional.of(new Inodes(Math.max(0, inodesMax - root.usedInodes()), inodesMax)));
+        () -> Optional.of(new InodeCounts(Math.max(0, inodesMax - root.usedInodes()), inodesMax)));
   }
 
   long fileSystemBytes() {
@@ -395,13 +395,13 @@ public final class MemoryDisk {
   }
 
   private <T> T locked(Supplier<T> action) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return action.get();
     }
   }
 
   private void locked(Runnable action) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       action.run();
     }
   }

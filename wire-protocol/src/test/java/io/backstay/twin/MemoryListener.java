@@ -1,6 +1,6 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Network;
@@ -17,7 +17,7 @@ final class MemoryListener implements Network.Listener {
   private final MemoryWire wire;
   private final MemoryNetwork owner;
   private final String address;
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Condition arrival = lock.newCondition();
   private final Deque<MemoryChannel> waiting = new ArrayDeque<>();
   private boolean closed;
@@ -38,7 +38,7 @@ final class MemoryListener implements Network.Listener {
   }
 
   void offer(MemoryChannel channel) throws ConnectException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (closed || waiting.size() == BACKLOG)
         throw new ConnectException("connection to " + address + " refused: nobody takes it");
       waiting.add(channel);
@@ -49,7 +49,7 @@ final class MemoryListener implements Network.Listener {
   @Override
   public Channel accept() throws ChannelClosedException, InterruptedException {
     wire.operation(owner, "accept", address);
-    try (var _ = lock.holdInterruptibly()) {
+    try (var _ = lock.acquireInterruptibly()) {
       while (!closed && waiting.isEmpty()) arrival.await();
       if (closed) throw new ChannelClosedException("the listener at " + address + " is closed");
       return waiting.remove();
@@ -60,7 +60,7 @@ final class MemoryListener implements Network.Listener {
   public void close() {
     wire.forget(this);
     Deque<MemoryChannel> abandoned;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       closed = true;
       abandoned = new ArrayDeque<>(waiting);
       waiting.clear();

@@ -1,7 +1,7 @@
 package io.backstay.twin;
 
 import io.backstay.seam.Directory;
-import io.backstay.seam.Mounts;
+import io.backstay.seam.PoolMounts;
 import io.backstay.seam.UnusablePathException;
 import java.io.IOException;
 import java.util.Collection;
@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
 /** Mount points with a {@link MemoryDisk} each, which can be unplugged and replaced. */
-public final class MemoryMounts implements Mounts {
+public final class MemoryMounts implements PoolMounts {
   /** The pool's directory on each disk. */
   public static final String DIRECTORY = "/backstay-pool";
 
@@ -78,7 +78,7 @@ public final class MemoryMounts implements Mounts {
   public Optional<Directory> open(String path) throws IOException {
     Directory top = top(path);
     String name = DIRECTORY.substring(1);
-    return top.has(name) ? Optional.of(top.child(name)) : Optional.empty();
+    return top.exists(name) ? Optional.of(top.child(name)) : Optional.empty();
   }
 
   @Override
@@ -97,7 +97,7 @@ public final class MemoryMounts implements Mounts {
   }
 
   @Override
-  public Optional<String> warning(String path) throws IOException {
+  public Optional<String> smartWarning(String path) throws IOException {
     if (withoutSmart.contains(path)) throw new IOException("it is asleep");
     return Optional.ofNullable(warnings.get(path));
   }

@@ -1,7 +1,7 @@
 package io.backstay.twin;
 
 import io.backstay.seam.ChannelContract;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import java.time.Duration;
@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Nested;
 class MemoryNetworkTest {
   @Nested
   class Contract extends ChannelContract {
-    private final MemoryWire wire = new MemoryWire(Time.system());
+    private final MemoryWire wire = new MemoryWire(Env.system());
 
     @Override
     protected Network network(Peer identity) {
@@ -20,7 +20,7 @@ class MemoryNetworkTest {
 
   @Nested
   class DelayedContract extends ChannelContract {
-    private final MemoryWire wire = new MemoryWire(Time.system());
+    private final MemoryWire wire = new MemoryWire(Env.system());
 
     @Override
     protected Network network(Peer identity) {

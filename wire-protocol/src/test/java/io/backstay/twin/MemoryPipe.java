@@ -1,8 +1,8 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.wire.ChannelClosedException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -25,36 +25,36 @@ final class MemoryPipe {
   /** A wait without a time limit. */
   private static final Duration FOREVER = Duration.ofDays(36_500);
 
-  private final Time time;
+  private final Env env;
 
   /** The sender's gate. It opens when there is space again, or when the pipe is closed. */
-  private final Gate room;
+  private final WakeSignal space;
 
   /** The receiver's gate. It opens when data arrives, or when the pipe is closed. */
-  private final Gate arrival;
+  private final WakeSignal arrival;
 
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Deque<Parcel> parcels = new ArrayDeque<>();
   private long queuedBytes;
   private Optional<String> closed = Optional.empty();
 
-  MemoryPipe(Time time) {
-    this.time = time;
-    this.room = time.gate();
-    this.arrival = time.gate();
+  MemoryPipe(Env env) {
+    this.env = env;
+    this.space = env.newSignal();
+    this.arrival = env.newSignal();
   }
 
   void send(ByteBuffer bytes, Duration delay) throws ChannelClosedException, InterruptedException {
-    while (!offer(bytes, delay)) room.await(FOREVER);
-    arrival.open();
+    while (!offer(bytes, delay)) space.await(FOREVER);
+    arrival.signal();
   }
 
   private boolean offer(ByteBuffer bytes, Duration delay) throws ChannelClosedException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (closed.isPresent()) throw new ChannelClosedException(closed.get());
       if (queuedBytes > 0 && queuedBytes + bytes.remaining() > BUFFER_BYTES) return false;
       queuedBytes += bytes.remaining();
-      parcels.add(new Parcel(bytes, time.nanos() + delay.toNanos()));
+      parcels.add(new Parcel(bytes, env.nanoTime() + delay.toNanos()));
       return true;
     }
   }
@@ -65,9 +65,9 @@ final class MemoryPipe {
   ByteBuffer receive() throws ChannelClosedException, InterruptedException {
     while (true) {
       Duration wait = FOREVER;
-      try (var _ = lock.hold()) {
+      try (var _ = lock.acquire()) {
         if (!parcels.isEmpty()) {
-          long early = parcels.element().arrivesAtNanos() - time.nanos();
+          long early = parcels.element().arrivesAtNanos() - env.nanoTime();
           if (early <= 0) return take();
           wait = Duration.ofNanos(early);
         } else if (closed.isPresent()) {
@@ -89,24 +89,24 @@ final class MemoryPipe {
   }
 
   int parcelsOnTheirWay() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return parcels.size();
     }
   }
 
   private void close(String reason, int keep) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (closed.isEmpty()) closed = Optional.of(reason);
       while (parcels.size() > keep) queuedBytes -= parcels.removeLast().bytes().remaining();
     }
-    room.open();
-    arrival.open();
+    space.signal();
+    arrival.signal();
   }
 
   private ByteBuffer take() {
     ByteBuffer bytes = parcels.remove().bytes();
     queuedBytes -= bytes.remaining();
-    room.open();
+    space.signal();
     return bytes;
   }
 }

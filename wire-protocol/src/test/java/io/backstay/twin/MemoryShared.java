@@ -17,7 +17,7 @@ final class MemoryShared implements SharedMemory {
     private final ByteBuffer bytes;
 
     Pages(int sizeBytes) {
-      bytes = BufferPool.aligned(sizeBytes).order(ByteOrder.LITTLE_ENDIAN);
+      bytes = BufferPool.allocateAligned(sizeBytes).order(ByteOrder.LITTLE_ENDIAN);
     }
   }
 
@@ -52,12 +52,12 @@ final class MemoryShared implements SharedMemory {
   }
 
   @Override
-  public long get(int at) {
+  public long readLong(int at) {
     return bytes.getLong(at);
   }
 
   @Override
-  public void set(int at, long value) {
+  public void writeLong(int at, long value) {
     step("set", at, () -> bytes.putLong(at, value));
   }
 

@@ -1,13 +1,13 @@
 package io.backstay.twin;
 
 import io.backstay.seam.NoSpaceException;
-import io.backstay.seam.SharedMemories;
 import io.backstay.seam.SharedMemory;
+import io.backstay.seam.SharedMemoryStore;
 import java.io.IOException;
 import java.util.Optional;
 
 /** The shared memory segments on a {@link MemoryDisk}'s host, as one process sees them. */
-final class MemorySharedMemories implements SharedMemories {
+final class MemorySharedMemories implements SharedMemoryStore {
   private final MemoryDisk disk;
   private final MemoryDisk.Mount mount;
 

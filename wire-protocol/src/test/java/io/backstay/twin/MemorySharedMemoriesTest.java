@@ -2,26 +2,26 @@ package io.backstay.twin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.SharedMemories;
-import io.backstay.seam.SharedMemoriesContract;
+import io.backstay.seam.SharedMemoryStore;
+import io.backstay.seam.SharedMemoryStoreContract;
 import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class MemorySharedMemoriesTest extends SharedMemoriesContract {
+class MemorySharedMemoriesTest extends SharedMemoryStoreContract {
   private final MemoryDisk disk = new MemoryDisk();
 
   @Override
-  protected SharedMemories memories() {
+  protected SharedMemoryStore memories() {
     return disk.sharedMemories();
   }
 
   @Test
   void sharedMemorySurvivesAProcessCrashButNotAPowerLoss() throws IOException {
-    memories().create("tail", 4096).set(8, 7);
+    memories().create("tail", 4096).writeLong(8, 7);
     String boot = memories().bootId();
     disk.processDeath();
-    assertThat(memories().open("tail").orElseThrow().get(8)).isEqualTo(7);
+    assertThat(memories().open("tail").orElseThrow().readLong(8)).isEqualTo(7);
     assertThat(memories().bootId()).isEqualTo(boot);
     disk.powerLoss(new Random(1));
     assertThat(memories().open("tail")).isEmpty();

@@ -1,10 +1,10 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Network;
-import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.NotListeningException;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.net.BindException;
@@ -47,8 +47,8 @@ public final class MemoryWire {
 
   private record Damage(String from, String to, int offset) {}
 
-  private final Time time;
-  private final Guard lock = new Guard();
+  private final Env env;
+  private final CloseableLock lock = new CloseableLock();
   private final TreeMap<String, MemoryListener> listeners = new TreeMap<>();
   private final List<MemoryChannel> channels = new ArrayList<>();
   private final TreeSet<Pair> partitions = new TreeSet<>();
@@ -57,8 +57,8 @@ public final class MemoryWire {
   private volatile Duration delay = Duration.ZERO;
   private int nextPort = FIRST_PORT;
 
-  public MemoryWire(Time time) {
-    this.time = time;
+  public MemoryWire(Env env) {
+    this.env = env;
   }
 
   /** Sets how long each later frame takes. */
@@ -109,10 +109,10 @@ public final class MemoryWire {
 
   Channel connect(MemoryNetwork from, String address) throws IOException {
     operation(from, "connect", address);
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       MemoryListener listener = listeners.get(address);
       if (listener == null)
-        throw new NobodyListensException(
+        throw new NotListeningException(
             "connection to " + address + " refused: nobody listens there");
       Peer here = from.self();
       Peer there = listener.owner().self();
@@ -123,8 +123,8 @@ public final class MemoryWire {
             "handshake with %s failed: its certificate is of group %s, ours of %s"
                 .formatted(address, there.group(), here.group()));
       }
-      MemoryPipe forth = new MemoryPipe(time);
-      MemoryPipe back = new MemoryPipe(time);
+      MemoryPipe forth = new MemoryPipe(env);
+      MemoryPipe back = new MemoryPipe(env);
       MemoryChannel near = new MemoryChannel(this, from, there, forth, back);
       MemoryChannel far = new MemoryChannel(this, listener.owner(), here, back, forth);
       listener.offer(far);
@@ -136,7 +136,7 @@ public final class MemoryWire {
 
   Network.Listener listen(MemoryNetwork owner, String address) throws IOException {
     operation(owner, "listen", address);
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       String real = address.endsWith(":0") ? freeAddress(address) : address;
       if (listeners.containsKey(real))
         throw new BindException("cannot listen on " + real + ": Address already in use");
@@ -197,7 +197,7 @@ public final class MemoryWire {
   }
 
   private void locked(Runnable action) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       action.run();
     }
   }

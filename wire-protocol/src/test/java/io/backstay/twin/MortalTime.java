@@ -1,8 +1,8 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -11,18 +11,18 @@ import java.util.concurrent.ConcurrentHashMap;
  * The time of one simulated process. When the process dies, all of its threads exit, even if they
  * are waiting. Kill its disk and its network first, so that no thread can write anything more.
  */
-public final class MortalTime extends OtherTime {
+public final class MortalTime extends ForwardingEnv {
   private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
   private volatile boolean dead;
 
   public MortalTime() {
-    this(Time.system());
+    this(Env.system());
   }
 
   /**
    * @param system the time that all processes share
    */
-  public MortalTime(Time system) {
+  public MortalTime(Env system) {
     super(system);
   }
 
@@ -39,32 +39,32 @@ public final class MortalTime extends OtherTime {
   @Override
   public void sleep(Duration duration) throws InterruptedException {
     requireLife();
-    time.sleep(duration);
+    delegate.sleep(duration);
     requireLife();
   }
 
   @Override
-  public Gate gate() {
-    return new MortalGate(time.gate());
+  public WakeSignal newSignal() {
+    return new MortalGate(delegate.newSignal());
   }
 
   /** A thread that is waiting here when the process dies does not continue. */
-  private final class MortalGate implements Gate {
-    private final Gate gate;
+  private final class MortalGate implements WakeSignal {
+    private final WakeSignal signal;
 
-    MortalGate(Gate gate) {
-      this.gate = gate;
+    MortalGate(WakeSignal signal) {
+      this.signal = signal;
     }
 
     @Override
-    public void open() {
-      gate.open();
+    public void signal() {
+      signal.signal();
     }
 
     @Override
     public boolean await(Duration timeout) throws InterruptedException {
       requireLife();
-      boolean opened = gate.await(timeout);
+      boolean opened = signal.await(timeout);
       requireLife();
       return opened;
     }
@@ -72,7 +72,7 @@ public final class MortalTime extends OtherTime {
 
   @Override
   public Thread fork(String name, Runnable body) {
-    return time.fork(name, () -> live(body));
+    return delegate.fork(name, () -> live(body));
   }
 
   private void live(Runnable body) {

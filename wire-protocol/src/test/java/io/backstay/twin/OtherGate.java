@@ -1,14 +1,14 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Gate;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.util.function.UnaryOperator;
 
 /** A gate that waits for another time than its caller asks for. */
-public record OtherGate(Gate gate, UnaryOperator<Duration> timeout) implements Gate {
+public record OtherGate(WakeSignal gate, UnaryOperator<Duration> timeout) implements WakeSignal {
   @Override
-  public void open() {
-    gate.open();
+  public void signal() {
+    gate.signal();
   }
 
   @Override

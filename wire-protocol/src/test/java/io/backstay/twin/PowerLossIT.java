@@ -23,7 +23,7 @@ class PowerLossIT {
 
   @Test
   void flushedBytesSurviveAndOtherSectorsHaveOneOfTheirVersions() throws IOException {
-    TreeSet<String> fates = new TreeSet<>();
+    TreeSet<String> dispositions = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       MemoryDisk disk = new MemoryDisk(512);
@@ -36,16 +36,16 @@ class PowerLossIT {
           disk.powerLoss(random);
         }
         try (BlockDevice device = disk.directory("/d").openDevice("image")) {
-          fates.addAll(sectors.settle(device, "seed " + seed));
+          dispositions.addAll(sectors.settle(device, "seed " + seed));
         }
       }
     }
-    assertThat(fates).containsExactly("between", "kept", "lost");
+    assertThat(dispositions).containsExactly("between", "kept", "lost");
   }
 
   @Test
   void syncedAppendsSurviveAndTheUnsyncedTailIsTruncatedOrTorn() throws IOException {
-    TreeSet<String> fates = new TreeSet<>();
+    TreeSet<String> dispositions = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       MemoryDisk disk = new MemoryDisk();
@@ -53,7 +53,7 @@ class PowerLossIT {
       Arrays.fill(written, (byte) 'x');
       int synced = random.nextInt(10_000);
       Directory directory = disk.directory("/d");
-      AppendFile file = directory.append("log");
+      AppendFile file = directory.openForAppend("log");
       directory.sync();
       file.append(ByteBuffer.wrap(written, 0, synced));
       file.sync();
@@ -62,14 +62,14 @@ class PowerLossIT {
       byte[] left = disk.directory("/d").read("log");
       assertThat(left.length).as("seed %d", seed).isBetween(synced, written.length);
       assertThat(Arrays.copyOf(left, synced)).as("seed %d", seed).containsOnly('x');
-      fates.add(
+      dispositions.add(
           left.length == synced
               ? "lost"
               : Arrays.equals(left, written)
                   ? "kept"
                   : left.length < written.length ? "cut" : "torn");
     }
-    assertThat(fates).containsExactly("cut", "kept", "lost", "torn");
+    assertThat(dispositions).containsExactly("cut", "kept", "lost", "torn");
   }
 
   @Test
@@ -78,7 +78,7 @@ class PowerLossIT {
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       MemoryDisk disk = new MemoryDisk();
-      disk.directory("/d").publish("state", "old".repeat(3000).getBytes(UTF_8));
+      disk.directory("/d").writeAtomically("state", "old".repeat(3000).getBytes(UTF_8));
       int dieAt = random.nextInt(12);
       int[] operations = {0};
       disk.beforeEachOperation(operation -> {
@@ -86,7 +86,7 @@ class PowerLossIT {
       });
       boolean returned = true;
       try {
-        disk.directory("/d").publish("state", "new".repeat(4000).getBytes(UTF_8));
+        disk.directory("/d").writeAtomically("state", "new".repeat(4000).getBytes(UTF_8));
       } catch (ProcessDiedError e) {
         returned = false;
       }
@@ -111,10 +111,10 @@ class PowerLossIT {
       MemoryDisk disk = new MemoryDisk();
       Directory directory = disk.directory("/d");
       for (String name : new String[] {"a", "kept", "deleted"})
-        directory.publish(name, bytes(name));
+        directory.writeAtomically(name, bytes(name));
       directory.rename("a", "b");
       directory.rename("b", "c");
-      directory.append("made").close();
+      directory.openForAppend("made").close();
       directory.delete("deleted");
       disk.powerLoss(random);
       Directory after = disk.directory("/d");
@@ -124,8 +124,8 @@ class PowerLossIT {
       assertThat(names).as("seed %d", seed).hasSize(1);
       assertThat(after.read(names.first())).as("seed %d", seed).isEqualTo(bytes("a"));
       found.add(names.first());
-      found.add(after.has("made") ? "made" : "not made");
-      found.add(after.has("deleted") ? "not deleted" : "deleted");
+      found.add(after.exists("made") ? "made" : "not made");
+      found.add(after.exists("deleted") ? "not deleted" : "deleted");
     }
     assertThat(found).containsExactly("a", "b", "c", "deleted", "made", "not deleted", "not made");
   }
@@ -135,12 +135,12 @@ class PowerLossIT {
     TreeMap<Boolean, Integer> found = new TreeMap<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       MemoryDisk disk = new MemoryDisk();
-      disk.directory("/d").child("c").publish("x", bytes("1"));
+      disk.directory("/d").child("c").writeAtomically("x", bytes("1"));
       disk.powerLoss(new Random(seed));
-      found.merge(disk.directory("/d").has("c"), 1, Integer::sum);
+      found.merge(disk.directory("/d").exists("c"), 1, Integer::sum);
 
       MemoryDisk synced = new MemoryDisk();
-      synced.directory("/d").child("c").publish("x", bytes("1"));
+      synced.directory("/d").child("c").writeAtomically("x", bytes("1"));
       synced.directory("/d").sync();
       synced.powerLoss(new Random(seed));
       assertThat(synced.directory("/d").child("c").read("x")).isEqualTo(bytes("1"));
@@ -154,13 +154,13 @@ class PowerLossIT {
     for (long seed = 0; seed < SEEDS; seed++) {
       MemoryDisk disk = new MemoryDisk();
       Directory directory = disk.directory("/d");
-      directory.child("c").publish("x", bytes("1"));
-      directory.child("c").publish("y", bytes("2"));
+      directory.child("c").writeAtomically("x", bytes("1"));
+      directory.child("c").writeAtomically("y", bytes("2"));
       directory.sync();
       directory.delete("c");
       disk.powerLoss(new Random(seed));
       Directory after = disk.directory("/d");
-      found.add(after.has("c") ? after.child("c").list().toString() : "gone");
+      found.add(after.exists("c") ? after.child("c").list().toString() : "gone");
     }
     assertThat(found).containsExactly("[]", "[x, y]", "[x]", "[y]", "gone");
   }
@@ -181,7 +181,7 @@ class PowerLossIT {
       device.flush();
       device.flush();
       disk.powerLoss(new Random(seed));
-      ByteBuffer content = BufferPool.aligned(8192);
+      ByteBuffer content = BufferPool.allocateAligned(8192);
       disk.directory("/d").openDevice("image").read(0, content);
       assertThat(content.get(0)).as("rule L3, seed %d", seed).isEqualTo((byte) 1);
       assertThat(content.get(4095)).as("rule L3, seed %d", seed).isEqualTo((byte) 1);
@@ -199,7 +199,7 @@ class PowerLossIT {
 
   private static byte[] contentAfterLoss(long seed) throws IOException {
     MemoryDisk disk = new MemoryDisk();
-    AppendFile file = disk.directory("/d").append("log");
+    AppendFile file = disk.directory("/d").openForAppend("log");
     disk.directory("/d").sync();
     byte[] content = new byte[50_000];
     new Random(0).nextBytes(content);
@@ -247,8 +247,8 @@ class PowerLossIT {
      * flushed.
      */
     TreeSet<String> settle(BlockDevice device, String seed) throws IOException {
-      TreeSet<String> fates = new TreeSet<>();
-      ByteBuffer content = BufferPool.aligned(SECTORS * 512);
+      TreeSet<String> dispositions = new TreeSet<>();
+      ByteBuffer content = BufferPool.allocateAligned(SECTORS * 512);
       device.read(0, content);
       for (int i = 0; i < SECTORS; i++) {
         int value = content.get(i * 512);
@@ -257,7 +257,7 @@ class PowerLossIT {
         }
         TreeSet<Integer> allowed = versions.getOrDefault(i, new TreeSet<>());
         if (!allowed.isEmpty() && now[i] != durable[i]) {
-          fates.add(value == now[i] ? "kept" : value == durable[i] ? "lost" : "between");
+          dispositions.add(value == now[i] ? "kept" : value == durable[i] ? "lost" : "between");
         }
         allowed.add(durable[i]);
         assertThat(allowed).as("%s sector %d", seed, i).contains(value);
@@ -265,7 +265,7 @@ class PowerLossIT {
         durable[i] = value;
       }
       versions.clear();
-      return fates;
+      return dispositions;
     }
 
     private void remember(int first, int count, int value) {
@@ -277,7 +277,7 @@ class PowerLossIT {
   }
 
   private static ByteBuffer aligned(int bytes, int value) {
-    ByteBuffer buffer = BufferPool.aligned(bytes);
+    ByteBuffer buffer = BufferPool.allocateAligned(bytes);
     for (int i = 0; i < bytes; i++) buffer.put(i, (byte) value);
     return buffer;
   }

@@ -32,7 +32,7 @@ public record Schema(JsonNode rules) {
 
   private static JsonNode read(String file) {
     try {
-      return Cbor.json().readTree(Files.readAllBytes(directory().resolve(file)));
+      return Cbor.jsonMapper().readTree(Files.readAllBytes(directory().resolve(file)));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,33 +1,33 @@
 package io.backstay.twin;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 
 /** Runs the periodic tasks that have one given interval more often. Other waits are unchanged. */
-public class ShortenedInterval extends OtherTime {
+public class ShortenedInterval extends ForwardingEnv {
   private final Duration interval;
   private final Duration shortened;
 
   public ShortenedInterval(Duration interval, Duration shortened) {
-    super(Time.system());
+    super(Env.system());
     this.interval = interval;
     this.shortened = shortened;
   }
 
   @Override
-  public Gate gate() {
-    Gate gate = time.gate();
-    return new Gate() {
+  public WakeSignal newSignal() {
+    WakeSignal signal = delegate.newSignal();
+    return new WakeSignal() {
       @Override
-      public void open() {
-        gate.open();
+      public void signal() {
+        signal.signal();
       }
 
       @Override
       public boolean await(Duration atMost) throws InterruptedException {
-        return gate.await(atMost.equals(interval) ? shortened : atMost);
+        return signal.await(atMost.equals(interval) ? shortened : atMost);
       }
     };
   }

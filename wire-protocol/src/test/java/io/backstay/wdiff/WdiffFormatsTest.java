@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
-import io.backstay.wdiff.DiffPack.Reading;
+import io.backstay.wdiff.DiffPack.ReadResult;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wlog.WalbChecksum;
 import java.nio.ByteBuffer;
@@ -63,7 +63,7 @@ class WdiffFormatsTest {
     if (!found.equals("checksum")) pack.putInt(0, 0).putInt(0, WalbChecksum.of(pack, 0));
     assertThat(DiffPack.read(pack))
         .isInstanceOfSatisfying(
-            Reading.Invalid.class, invalid -> assertThat(invalid.found()).contains(found));
+            ReadResult.Invalid.class, invalid -> assertThat(invalid.reason()).contains(found));
   }
 
   @Test
@@ -71,7 +71,7 @@ class WdiffFormatsTest {
     ByteBuffer pack = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
     pack.putShort(4, (short) 128).putInt(0, 0).putInt(0, WalbChecksum.of(pack, 0));
     assertThat(DiffPack.read(pack))
-        .isEqualTo(new Reading.Invalid("a pack has 128 records, but the limit is 127"));
+        .isEqualTo(new ReadResult.Invalid("a pack has 128 records, but the limit is 127"));
   }
 
   @Test
@@ -81,7 +81,7 @@ class WdiffFormatsTest {
     pack.flip().putInt(64, 7777);
     pack.putInt(0, 0).putInt(0, WalbChecksum.of(pack, 0));
     assertThat(DiffPack.read(pack))
-        .isEqualTo(new Reading.Pack(new DiffPack(List.of(NORMAL, DISCARD), 100)));
+        .isEqualTo(new ReadResult.Pack(new DiffPack(List.of(NORMAL, DISCARD), 100)));
   }
 
   @Test
@@ -95,8 +95,8 @@ class WdiffFormatsTest {
   @Test
   void theEndOfAnIndexedWdiffFitsItsFile() {
     ByteBuffer out = ByteBuffer.allocate(24);
-    new IndexSuper(0x40, 2, 3).write(out);
-    assertThatThrownBy(() -> IndexSuper.read(out.flip(), 0x40 + 96 + 24 + 1))
+    new IndexFooter(0x40, 2, 3).write(out);
+    assertThatThrownBy(() -> IndexFooter.read(out.flip(), 0x40 + 96 + 24 + 1))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessage("2 records at byte 64 do not fit a file of 185 bytes");
   }

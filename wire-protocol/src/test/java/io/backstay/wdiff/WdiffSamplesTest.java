@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader.Format;
-import io.backstay.wdiff.DiffPack.Reading;
+import io.backstay.wdiff.DiffPack.ReadResult;
 import io.backstay.wdiff.DiffRecord.Kind;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -24,11 +24,12 @@ class WdiffSamplesTest {
     DiffHeader header = DiffHeader.read(wdiff);
     assertThat(header.format()).isEqualTo(Format.SORTED);
     header.write(again);
-    while (DiffPack.read(wdiff.position(again.position())) instanceof Reading.Pack(DiffPack pack)) {
+    while (DiffPack.read(wdiff.position(again.position()))
+        instanceof ReadResult.Pack(DiffPack pack)) {
       pack.write(again);
       again.put(wdiff.slice(again.position(), pack.bodyBytes()));
     }
-    assertThat(DiffPack.read(wdiff)).isInstanceOf(Reading.End.class);
+    assertThat(DiffPack.read(wdiff)).isInstanceOf(ReadResult.End.class);
     DiffPack.writeEnd(again);
     assertThat(again.flip()).isEqualTo(wdiff.rewind());
   }
@@ -37,11 +38,11 @@ class WdiffSamplesTest {
   @MethodSource("io.backstay.wdiff.WdiffSamples#sorted")
   void eachPayloadHasTheChecksumOfItsRecord(String name) throws Exception {
     ByteBuffer wdiff = WdiffSamples.read(name).position(DiffHeader.SIZE_BYTES);
-    while (DiffPack.read(wdiff) instanceof Reading.Pack(DiffPack pack)) {
+    while (DiffPack.read(wdiff) instanceof ReadResult.Pack(DiffPack pack)) {
       ByteBuffer body = wdiff.slice(wdiff.position() + DiffPack.HEADER_BYTES, pack.bodyBytes());
       for (DiffRecord record : pack.records()) {
         ByteBuffer payload = body.slice(record.dataOffset(), record.dataBytes());
-        assertThat(record.kind() != Kind.NORMAL || record.matches(payload)).isTrue();
+        assertThat(record.kind() != Kind.NORMAL || record.matchesPayload(payload)).isTrue();
       }
       wdiff.position(wdiff.position() + DiffPack.HEADER_BYTES + pack.bodyBytes());
     }
@@ -52,8 +53,8 @@ class WdiffSamplesTest {
   void theIndexOfAnIndexedWdiffRoundTripsByteForByte(String name) throws Exception {
     ByteBuffer wdiff = WdiffSamples.read(name);
     assertThat(DiffHeader.read(wdiff).format()).isEqualTo(Format.INDEXED);
-    IndexSuper end = superOf(wdiff);
-    ByteBuffer again = ByteBuffer.allocate(IndexSuper.SIZE_BYTES);
+    IndexFooter end = superOf(wdiff);
+    ByteBuffer again = ByteBuffer.allocate(IndexFooter.SIZE_BYTES);
     end.write(again);
     assertThat(again.flip()).isEqualTo(wdiff.slice(wdiff.capacity() - 24, 24));
     long reached = 0;
@@ -93,21 +94,21 @@ class WdiffSamplesTest {
   @Test
   void aSampleUsesTheCompressionInItsName() {
     ByteBuffer wdiff = WdiffSamples.read("s4096.sorted.lzma.wdiff").position(DiffHeader.SIZE_BYTES);
-    assertThat(DiffPack.read(wdiff)).isInstanceOf(Reading.Pack.class);
-    Reading.Pack found = (Reading.Pack) DiffPack.read(wdiff);
+    assertThat(DiffPack.read(wdiff)).isInstanceOf(ReadResult.Pack.class);
+    ReadResult.Pack found = (ReadResult.Pack) DiffPack.read(wdiff);
     assertThat(found.pack().records())
         .filteredOn(record -> record.kind() == Kind.NORMAL)
         .extracting(DiffRecord::compression)
         .containsOnly(Compression.Type.LZMA);
   }
 
-  private static IndexSuper superOf(ByteBuffer wdiff) throws MalformedDiffException {
+  private static IndexFooter superOf(ByteBuffer wdiff) throws MalformedDiffException {
     ByteBuffer last = wdiff.duplicate().order(ByteOrder.LITTLE_ENDIAN);
-    return IndexSuper.read(last.position(wdiff.capacity() - 24), wdiff.capacity());
+    return IndexFooter.read(last.position(wdiff.capacity() - 24), wdiff.capacity());
   }
 
   private static List<IndexRecord> records(ByteBuffer wdiff) throws MalformedDiffException {
-    IndexSuper end = superOf(wdiff);
+    IndexFooter end = superOf(wdiff);
     List<IndexRecord> records = new ArrayList<>();
     ByteBuffer index = wdiff.duplicate().position((int) end.indexOffset());
     for (int i = 0; i < end.records(); i++) {

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -22,8 +22,9 @@ import org.junit.jupiter.api.Test;
 class FrameCodecTest {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00.123456Z");
 
-  private static final Signed RECORD =
-      new Signed(Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3}));
+  private static final SignedContent RECORD =
+      new SignedContent(
+          Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3}));
 
   @Test
   void everyShapeOfMessageArrivesAsItWasSent() throws IOException {
@@ -33,18 +34,22 @@ class FrameCodecTest {
         new Message[] {
           new Message.Hello("g", "s0", 1, 1, "backstay 0.1.0", Optional.empty()),
           new Message.Request(
-              new Command.Start("run/1", "vol0", 3, new Work.FullBackup("a0", "127.0.0.1:1", 0))),
-          new Message.Request(new Command.Start("run/2", "vol0", 4, new Work.Resize(RECORD))),
-          new Message.Request(new Command.Start("run/3", "vol0", 5, new Work.SetVolume(RECORD))),
+              new Command.StartOperation(
+                  "run/1", "vol0", 3, new Work.FullBackup("a0", "127.0.0.1:1", 0))),
           new Message.Request(
-              new Command.Reserve("vol0", OperationKind.VERIFY, "w", "r", "h", Optional.of(6L))),
-          new Message.Answer(
+              new Command.StartOperation("run/2", "vol0", 4, new Work.Resize(RECORD))),
+          new Message.Request(
+              new Command.StartOperation("run/3", "vol0", 5, new Work.SetVolume(RECORD))),
+          new Message.Request(
+              new Command.ReserveVolume(
+                  "vol0", OperationKind.VERIFY, "w", "r", "h", Optional.of(6L))),
+          new Message.Response(
               new Reply.Refused(
-                  Refusal.of(RefusalCode.ALREADY_RUNNING, "no"), Optional.of(holder))),
-          new Message.Answer(new Reply.Done()),
-          new Message.ImageEnd(Point.Proof.UNCHANGED, 5, 1),
+                  ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "no"), Optional.of(holder))),
+          new Message.Response(new Reply.Done()),
+          new Message.ImageEnd(Point.ConsistencyProof.UNCHANGED, 5, 1),
           new Message.ImageResume(
-              4096, Optional.of(new Message.Committed(1, NOON, Point.Proof.FROZEN)))
+              4096, Optional.of(new Message.Committed(1, NOON, Point.ConsistencyProof.FROZEN)))
         }) {
       assertThat(roundTrip(Frame.of(message)).message()).isEqualTo(message);
     }
@@ -73,7 +78,7 @@ class FrameCodecTest {
   @Test
   void aKeepAliveMatchesTheDocumentedLayoutAndIsTheOnlyFrameWithoutAHead() throws IOException {
     byte[] bytes = new byte[FrameCodec.HEADER_BYTES];
-    FrameCodec.keepAlive().get(bytes);
+    FrameCodec.keepAliveFrame().get(bytes);
     assertThat(HexFormat.of().formatHex(bytes))
         .isEqualTo(
             "424b5331" // magic

@@ -16,28 +16,29 @@ class ListPointsTest {
 
   private static List<Point> points(long... gids) {
     return LongStream.of(gids)
-        .mapToObj(
-            gid -> new Point(gid, Instant.EPOCH, Optional.empty(), true, 1, 1, Point.Proof.FROZEN))
+        .mapToObj(gid ->
+            new Point(
+                gid, Instant.EPOCH, Optional.empty(), true, 1, 1, Point.ConsistencyProof.FROZEN))
         .toList();
   }
 
   @Test
   void theNextPageStartsAfterTheLastPoint() {
-    assertThat(ALL.next(new Reply.Points(points(3, 7), true)))
+    assertThat(ALL.nextPage(new Reply.Points(points(3, 7), true)))
         .contains(new Command.ListPoints("vol0", 8L, 0));
-    assertThat(ALL.next(new Reply.Points(points(3, 7), false))).isEmpty();
+    assertThat(ALL.nextPage(new Reply.Points(points(3, 7), false))).isEmpty();
   }
 
   @Test
   void anAnswerWithoutPointsIsTheLast() {
-    assertThat(ALL.next(new Reply.Points(List.of(), true))).isEmpty();
+    assertThat(ALL.nextPage(new Reply.Points(List.of(), true))).isEmpty();
   }
 
   /** Otherwise the request would be repeated forever. */
   @Test
   void anAnswerThatDoesNotAdvanceIsADefect() {
     Command.ListPoints rest = new Command.ListPoints("vol0", 8L, 0);
-    assertThatThrownBy(() -> rest.next(new Reply.Points(points(3, 7), true)))
+    assertThatThrownBy(() -> rest.nextPage(new Reply.Points(points(3, 7), true)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("requested points starting at gid 8, but the last point returned is 7");
   }

@@ -20,7 +20,7 @@ class OpenImageTest {
       "firstLsid":0},"begin":{"session":1,"lsid":0,"gid":5,"time":"2026-11-21T12:00:00Z",\
       "firstWrite":null,"explicit":true,"label":null}}\
       """;
-  private static final String COMPARISON = ",\"comparison\":{\"letGoGid\":3}";
+  private static final String COMPARISON = ",\"comparison\":{\"releasedGid\":3}";
   private static final String POINT =
       """
       ,"point":{"gid":5,"time":"2026-11-21T12:00:00Z","label":null,"clean":true,"sizeBytes":4096,\
@@ -48,7 +48,7 @@ class OpenImageTest {
 
   @Test
   void aPointWithoutAnOriginIsMalformed() throws IOException {
-    byte[] bytes = Cbor.write(Cbor.json().readTree(HEAD + NO_ORIGIN + POINT + "}"));
+    byte[] bytes = Cbor.write(Cbor.jsonMapper().readTree(HEAD + NO_ORIGIN + POINT + "}"));
     assertThatThrownBy(() -> Cbor.read(bytes, Message.class))
         .isInstanceOf(MalformedFrameException.class);
   }
@@ -56,9 +56,9 @@ class OpenImageTest {
   private static void assertFormat(String fields, Class<? extends ImageSource> source)
       throws IOException {
     String json = HEAD + fields + "}";
-    Message message = Cbor.json().readValue(json, Message.class);
+    Message message = Cbor.jsonMapper().readValue(json, Message.class);
     assertThat(((Message.OpenImage) message).source()).isInstanceOf(source);
-    assertThat(Cbor.json().writeValueAsString(message)).isEqualTo(json);
+    assertThat(Cbor.jsonMapper().writeValueAsString(message)).isEqualTo(json);
     assertThat(Cbor.read(Cbor.write(message), Message.class)).isEqualTo(message);
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.wlog.PackReader.Paddings;
+import io.backstay.wlog.PackReader.PaddingMode;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,8 +52,8 @@ class HostileLogTest {
       for (int i = random.nextInt(3); i >= 0; i--) damage(block, 4, 24 + 4 * 32, random);
       if (lsid != 5) block.putLong(8, lsid);
       block.putInt(0, 0).putInt(0, WalbChecksum.of(block, SALT));
-      PackReader reader = new PackReader(blockBytes, SALT, Paddings.MAY_BE_EMPTY);
-      if (reader.read(block, lsid) instanceof PackReading.Pack(PackHeader header)) {
+      PackReader reader = new PackReader(blockBytes, SALT, PaddingMode.MAY_BE_EMPTY);
+      if (reader.read(block, lsid) instanceof PackReadResult.Pack(PackHeader header)) {
         assertThat(header.nextLsid()).as("seed %d", seed).isGreaterThan(header.lsid());
         assertThat(header.lsid()).as("seed %d", seed).isEqualTo(lsid);
       }
@@ -68,9 +68,9 @@ class HostileLogTest {
       ByteBuffer head = head(random);
       for (int i = random.nextInt(3); i >= 0; i--) damage(head, 8, 104, random);
       fixChecksum(head, 4, 4096);
-      SuperSectors both = SuperSectors.read(head);
+      SuperSectorPair both = SuperSectorPair.read(head);
       try {
-        assertThat(both.chosen().layout().physicalBlock(Long.MAX_VALUE)).isPositive();
+        assertThat(both.validSector().layout().physicalBlock(Long.MAX_VALUE)).isPositive();
         valid++;
       } catch (MalformedLogException expected) {
         assertThat(expected).hasMessageStartingWith("not a log device: ");
@@ -92,12 +92,12 @@ class HostileLogTest {
     for (long from : EXTREMES) {
       if (from < 0) continue;
       for (long ringBlocks : new long[] {1, 7, 1L << 40}) {
-        RedoScan scan =
-            new RedoScan(
+        RedoScanner scan =
+            new RedoScanner(
                 new LogLayout(4096, 0, ringBlocks),
-                new PackReader(4096, SALT, Paddings.FILLED),
+                new PackReader(4096, SALT, PaddingMode.FILLED),
                 (_, into) -> into.position(into.limit()));
-        assertThat(scan.run(from, (_, _, _) -> {}).lsid()).isEqualTo(from);
+        assertThat(scan.scan(from, (_, _, _) -> {}).lsid()).isEqualTo(from);
       }
     }
   }
@@ -120,7 +120,7 @@ class HostileLogTest {
         WlogReaderIT.items(
             new WlogReader(
                 Channels.newChannel(new ByteArrayInputStream(bytes)),
-                Paddings.MAY_BE_EMPTY,
+                PaddingMode.MAY_BE_EMPTY,
                 fault -> assertThat(fault.found()).isNotBlank()));
       } catch (MalformedLogException expected) {
         assertThat(expected.getMessage()).as("seed %d", seed).contains("wlog");

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.wlog.LogRecord.Kind;
-import io.backstay.wlog.PackReader.Paddings;
+import io.backstay.wlog.PackReader.PaddingMode;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class PackHeaderTest {
   private static final int SALT = 0x12345678;
-  private final PackReader reader = new PackReader(512, SALT, Paddings.FILLED);
+  private final PackReader reader = new PackReader(512, SALT, PaddingMode.FILLED);
 
   @Test
   void writtenDataIsReadBack() {
@@ -24,8 +24,8 @@ class PackHeaderTest {
       pack.addPadding(4);
       PackHeader header = pack.build();
       assertThat(header.records()).hasSize(blockBytes == 512 ? 15 : 127);
-      PackReader reader = new PackReader(blockBytes, SALT, Paddings.FILLED);
-      assertThat(reader.read(written(header), 1000)).isEqualTo(new PackReading.Pack(header));
+      PackReader reader = new PackReader(blockBytes, SALT, PaddingMode.FILLED);
+      assertThat(reader.read(written(header), 1000)).isEqualTo(new PackReadResult.Pack(header));
     }
   }
 
@@ -38,7 +38,7 @@ class PackHeaderTest {
     header.write(buffer, SALT);
     assertThat(buffer.position()).isEqualTo(1536);
     assertThat(buffer.order()).isEqualTo(ByteOrder.BIG_ENDIAN);
-    assertThat(reader.read(buffer.position(1024), 7)).isEqualTo(new PackReading.Pack(header));
+    assertThat(reader.read(buffer.position(1024), 7)).isEqualTo(new PackReadResult.Pack(header));
     assertThat(buffer.get(1023)).isEqualTo((byte) 0xff);
     assertThat(buffer.get(1536)).isEqualTo((byte) 0xff);
   }
@@ -54,9 +54,9 @@ class PackHeaderTest {
 
   @Test
   void theFirstRecordsOfATornPackMakeAPack() {
-    PackHeader kept = onePack().withFirst(1);
+    PackHeader kept = onePack().truncatedTo(1);
     assertThat(kept.nextLsid()).isEqualTo(10);
-    assertThat(reader.read(written(kept), 7)).isEqualTo(new PackReading.Pack(kept));
+    assertThat(reader.read(written(kept), 7)).isEqualTo(new PackReadResult.Pack(kept));
   }
 
   @Test
@@ -68,7 +68,7 @@ class PackHeaderTest {
   void anEmptyPackEndsTheLog() {
     ByteBuffer block = ByteBuffer.allocate(512);
     PackHeader.writeEnd(block, 512, SALT);
-    assertThat(reader.read(block.flip(), 99)).isEqualTo(new PackReading.End());
+    assertThat(reader.read(block.flip(), 99)).isEqualTo(new PackReadResult.End());
   }
 
   @Test
@@ -76,7 +76,7 @@ class PackHeaderTest {
     ByteBuffer block = written(onePack());
     assertThat(invalid(reader.read(block, 117)))
         .isEqualTo("a valid header with lsid 7, expected 117");
-    assertThat(invalid(new PackReader(512, SALT + 1, Paddings.FILLED).read(block, 7)))
+    assertThat(invalid(new PackReader(512, SALT + 1, PaddingMode.FILLED).read(block, 7)))
         .matches(
             "stored checksum \\p{XDigit}{8}, but the checksum computed with salt 12345679 is \\p{XDigit}{8}");
   }
@@ -87,7 +87,7 @@ class PackHeaderTest {
     for (int bit = 0; bit < 8 * 512; bit++) {
       byte[] bytes = block.clone();
       bytes[bit / 8] ^= (byte) (1 << bit % 8);
-      assertThat(reader.read(ByteBuffer.wrap(bytes), 7)).isInstanceOf(PackReading.Invalid.class);
+      assertThat(reader.read(ByteBuffer.wrap(bytes), 7)).isInstanceOf(PackReadResult.Invalid.class);
     }
   }
 
@@ -116,8 +116,8 @@ class PackHeaderTest {
     PackHeader header = new PackHeader(512, 7, List.of(new LogRecord(Kind.PADDING, 0, 0, 0, 1)));
     assertThat(invalid(reader.read(written(header), 7)))
         .isEqualTo("record 0: a padding of length 0");
-    assertThat(new PackReader(512, SALT, Paddings.MAY_BE_EMPTY).read(written(header), 7))
-        .isEqualTo(new PackReading.Pack(header));
+    assertThat(new PackReader(512, SALT, PaddingMode.MAY_BE_EMPTY).read(written(header), 7))
+        .isEqualTo(new PackReadResult.Pack(header));
   }
 
   @Test
@@ -156,9 +156,9 @@ class PackHeaderTest {
     return pack.build();
   }
 
-  private static String invalid(PackReading reading) {
-    assertThat(reading).isInstanceOf(PackReading.Invalid.class);
-    return ((PackReading.Invalid) reading).found();
+  private static String invalid(PackReadResult reading) {
+    assertThat(reading).isInstanceOf(PackReadResult.Invalid.class);
+    return ((PackReadResult.Invalid) reading).reason();
   }
 
   private static ByteBuffer written(PackHeader header) {

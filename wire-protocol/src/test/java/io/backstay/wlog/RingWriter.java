@@ -42,7 +42,8 @@ final class RingWriter {
       byte[] content = content();
       long padding =
           layout.paddingBlocks(
-              pack.nextLsid(), LogLayout.blocksOf(content.length / 512, layout.blockBytes()));
+              pack.nextLsid(),
+              LogLayout.sectorsToBlocks(content.length / 512, layout.blockBytes()));
       if (padding > 0) {
         if (pack.isPadded()) break;
         pack.addPadding(padding);
@@ -66,11 +67,12 @@ final class RingWriter {
   }
 
   private void put(PackHeader header, List<byte[]> contents) {
-    header.write(ByteBuffer.wrap(device).position((int) layout.physicalBytes(header.lsid())), salt);
+    header.write(
+        ByteBuffer.wrap(device).position((int) layout.physicalOffsetBytes(header.lsid())), salt);
     for (int i = 0; i < contents.size(); i++) {
       LogRecord record = header.records().get(i);
       byte[] content = contents.get(i);
-      int at = (int) layout.physicalBytes(header.lsidOf(record));
+      int at = (int) layout.physicalOffsetBytes(header.lsidOf(record));
       System.arraycopy(content, 0, device, at, content.length);
       records.add(new Written(header.lsidOf(record), record, WlogSamples.sha256(content)));
     }

@@ -3,7 +3,7 @@ package io.backstay.wlog;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.wlog.SuperSectors.Place;
+import io.backstay.wlog.SuperSectorPair.Slot;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -79,10 +79,10 @@ class SuperSectorTest {
     LogLayout large = LogLayout.forDevice(4096, 8 << 20);
     assertThat(small.ringOffset()).isEqualTo(10);
     assertThat(small.ringBlocks()).isEqualTo(16374);
-    assertThat(small.secondSuperBytes()).isEqualTo(4608);
+    assertThat(small.secondSuperOffsetBytes()).isEqualTo(4608);
     assertThat(large.ringOffset()).isEqualTo(3);
     assertThat(large.ringBlocks()).isEqualTo(2045);
-    assertThat(large.secondSuperBytes()).isEqualTo(8192);
+    assertThat(large.secondSuperOffsetBytes()).isEqualTo(8192);
     assertThat(large.physicalBlock(2045 + 7)).isEqualTo(10);
     assertThat(large.blocksToRingEnd(2044)).isEqualTo(1);
     assertThat(large.paddingBlocks(2040, 5)).isZero();
@@ -100,10 +100,10 @@ class SuperSectorTest {
   void theFirstCopyIsUsedWhileItIsValid() throws Exception {
     for (int blockBytes : new int[] {512, 4096}) {
       ByteBuffer head = head(blockBytes, 10, 20);
-      SuperSectors both = SuperSectors.read(head);
-      assertThat(both.place()).isEqualTo(Place.FIRST);
-      assertThat(both.chosen().writtenLsid()).isEqualTo(10);
-      assertThat(both.second()).isInstanceOf(SuperSectors.Valid.class);
+      SuperSectorPair both = SuperSectorPair.read(head);
+      assertThat(both.validSlot()).isEqualTo(Slot.FIRST);
+      assertThat(both.validSector().writtenLsid()).isEqualTo(10);
+      assertThat(both.second()).isInstanceOf(SuperSectorPair.Valid.class);
     }
   }
 
@@ -113,26 +113,27 @@ class SuperSectorTest {
     for (int blockBytes : new int[] {512, 4096}) {
       ByteBuffer head = head(blockBytes, 10, 20);
       head.put(90, (byte) 1);
-      SuperSectors torn = SuperSectors.read(head);
-      assertThat(torn.place()).isEqualTo(Place.SECOND);
-      assertThat(torn.chosen().writtenLsid()).isEqualTo(20);
+      SuperSectorPair torn = SuperSectorPair.read(head);
+      assertThat(torn.validSlot()).isEqualTo(Slot.SECOND);
+      assertThat(torn.validSector().writtenLsid()).isEqualTo(20);
     }
   }
 
   @Test
   void aDeviceWithoutASuperSectorIsNotALogDevice() {
-    SuperSectors none = SuperSectors.read(ByteBuffer.allocate(SuperSectors.HEAD_BYTES));
-    assertThatThrownBy(none::chosen)
+    SuperSectorPair none = SuperSectorPair.read(ByteBuffer.allocate(SuperSectorPair.HEAD_BYTES));
+    assertThatThrownBy(none::validSector)
         .isInstanceOf(MalformedLogException.class)
         .hasMessageStartingWith("not a log device: first super sector position: sector type 0");
   }
 
   private static ByteBuffer head(int blockBytes, long firstLsid, long secondLsid) {
-    ByteBuffer head = ByteBuffer.allocate(SuperSectors.HEAD_BYTES);
+    ByteBuffer head = ByteBuffer.allocate(SuperSectorPair.HEAD_BYTES);
     SuperSector first =
         SuperSector.format(LogLayout.forDevice(blockBytes, 1 << 20), 1, UUID, "a", firstLsid, 128);
     first.write(head);
-    head.position((int) first.layout().secondSuperBytes() - SuperSectors.HEAD_OFFSET_BYTES);
+    head.position(
+        (int) first.layout().secondSuperOffsetBytes() - SuperSectorPair.HEAD_OFFSET_BYTES);
     first.withLsids(secondLsid, secondLsid).write(head);
     return head.rewind();
   }

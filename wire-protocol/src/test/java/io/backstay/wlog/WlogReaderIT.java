@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.backstay.wlog.PackReader.Paddings;
-import io.backstay.wlog.WlogItem.By;
+import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.WlogItem.EndReason;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,8 +31,8 @@ class WlogReaderIT {
       byte[] both = join(wlog(blockBytes, 10, UNKNOWN, 2), wlog(blockBytes, 18, UNKNOWN, 1));
       List<WlogItem> items = items(reader(both));
       assertThat(ends(items))
-          .extracting(WlogItem.End::lsid, WlogItem.End::by)
-          .containsExactly(tuple(18L, By.END_BLOCK), tuple(22L, By.END_BLOCK));
+          .extracting(WlogItem.End::lsid, WlogItem.End::reason)
+          .containsExactly(tuple(18L, EndReason.END_BLOCK), tuple(22L, EndReason.END_BLOCK));
     }
   }
 
@@ -46,8 +46,8 @@ class WlogReaderIT {
               Arrays.copyOf(one, one.length - blockBytes),
               Arrays.copyOf(two, two.length - blockBytes));
       assertThat(ends(items(reader(both))))
-          .extracting(WlogItem.End::lsid, WlogItem.End::by)
-          .containsExactly(tuple(18L, By.NEXT_WLOG), tuple(22L, By.END_OF_STREAM));
+          .extracting(WlogItem.End::lsid, WlogItem.End::reason)
+          .containsExactly(tuple(18L, EndReason.NEXT_WLOG), tuple(22L, EndReason.END_OF_STREAM));
     }
   }
 
@@ -122,7 +122,7 @@ class WlogReaderIT {
     List<WlogFault> faults = new ArrayList<>();
     WlogReader reader =
         new WlogReader(
-            Channels.newChannel(new ByteArrayInputStream(wlog)), Paddings.FILLED, faults::add);
+            Channels.newChannel(new ByteArrayInputStream(wlog)), PaddingMode.FILLED, faults::add);
     List<WlogItem> items = items(reader);
     assertThat(faults).extracting(WlogFault::lsid).containsExactly(11L, 15L);
     assertThat(ends(items)).extracting(WlogItem.End::lsid).containsExactly(22L);
@@ -145,11 +145,12 @@ class WlogReaderIT {
     WlogWriter writer =
         WlogWriter.begin(
             Channels.newChannel(out), new WlogHeader(4096, 7, UUID, 0, OptionalLong.of(8193)));
-    writer.pack(pack.build());
-    writer.data(ByteBuffer.wrap(content));
-    assertThatThrownBy(writer::end).hasMessageContaining("512 bytes of its pack still unwritten");
-    writer.data(ByteBuffer.allocate(512));
-    writer.end();
+    writer.writePackHeader(pack.build());
+    writer.writeData(ByteBuffer.wrap(content));
+    assertThatThrownBy(writer::finish)
+        .hasMessageContaining("512 bytes of its pack still unwritten");
+    writer.writeData(ByteBuffer.allocate(512));
+    writer.finish();
     ReadableByteChannel dripping = dripping(out.toByteArray(), random);
     assertThat(items(new WlogReader(dripping))).hasSize(4);
   }
@@ -188,14 +189,14 @@ class WlogReaderIT {
       for (int i = 0; i < packs; i++) {
         byte[] content = new byte[3 * blockBytes];
         new Random(i).nextBytes(content);
-        PackBuilder pack = new PackBuilder(blockBytes, writer.lsid());
+        PackBuilder pack = new PackBuilder(blockBytes, writer.nextLsid());
         int sectors = content.length / 512;
         pack.addWrite(4, sectors, WalbChecksum.of(ByteBuffer.wrap(content), 7));
         pack.addDiscard(100, 10);
-        writer.pack(pack.build());
-        writer.data(ByteBuffer.wrap(content));
+        writer.writePackHeader(pack.build());
+        writer.writeData(ByteBuffer.wrap(content));
       }
-      writer.end();
+      writer.finish();
       return out.toByteArray();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -28,7 +28,7 @@ final class WlogSamples {
   }
 
   /** A ring over the bytes of a log device. */
-  static RedoScan.Ring ring(byte[] device) {
+  static RedoScanner.RingReader ring(byte[] device) {
     return (offset, into) -> into.put(device, (int) offset, into.remaining());
   }
 

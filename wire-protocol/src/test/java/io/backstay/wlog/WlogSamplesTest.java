@@ -3,7 +3,7 @@ package io.backstay.wlog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.wlog.LogRecord.Kind;
-import io.backstay.wlog.PackReader.Paddings;
+import io.backstay.wlog.PackReader.PaddingMode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -58,9 +58,9 @@ class WlogSamplesTest {
       switch (next.get()) {
         case WlogItem.Begin begin ->
             writer = WlogWriter.begin(Channels.newChannel(out), begin.header());
-        case WlogItem.Pack pack -> writer.pack(pack.header());
-        case WlogItem.Io io -> writer.data(io.blocks());
-        case WlogItem.End _ -> writer.end();
+        case WlogItem.Pack pack -> writer.writePackHeader(pack.header());
+        case WlogItem.IoRecord io -> writer.writeData(io.blocks());
+        case WlogItem.End _ -> writer.finish();
       }
     }
     assertThat(out.toByteArray()).isEqualTo(sample);
@@ -68,7 +68,7 @@ class WlogSamplesTest {
 
   private static Stream<WlogItem> kinds(List<WlogItem> items, Kind kind) {
     return items.stream()
-        .filter(item -> item instanceof WlogItem.Io io && io.record().kind() == kind);
+        .filter(item -> item instanceof WlogItem.IoRecord io && io.record().kind() == kind);
   }
 
   private static List<WlogItem> items(byte[] wlog) throws IOException {
@@ -78,7 +78,7 @@ class WlogSamplesTest {
   private static WlogReader reader(byte[] wlog) {
     return new WlogReader(
         Channels.newChannel(new ByteArrayInputStream(wlog)),
-        Paddings.MAY_BE_EMPTY,
-        WlogFault.Sink.refusing());
+        PaddingMode.MAY_BE_EMPTY,
+        WlogFault.Sink.failFast());
   }
 }

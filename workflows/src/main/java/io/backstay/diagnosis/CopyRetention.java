@@ -1,12 +1,12 @@
 package io.backstay.diagnosis;
 
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.retention.SharedRetentions;
+import io.backstay.workflow.retention.SharedRetentionLookup;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,39 +28,40 @@ public record CopyRetention(
     boolean paused,
     Optional<Instant> formerUntil) {
   public static CopyRetention of(
-      ProtectionRecord record,
+      VolumeRecord record,
       String archive,
-      Reply.RetentionFacts facts,
+      Reply.RetentionInfo info,
       List<ScheduleRecord> schedules) {
     Optional<RetentionPolicy> policy =
-        facts.policy().or(() -> SharedRetentions.policy(schedules, record, archive));
+        info.policy().or(() -> SharedRetentionLookup.findPolicy(schedules, record, archive));
     Optional<ScheduleRecord> schedule =
-        policy.flatMap(_ -> new RetentionSchedules(schedules).of(record, archive, facts));
+        policy.flatMap(_ -> new RetentionSchedules(schedules).forCopy(record, archive, info));
     return new CopyRetention(
-        policy.map(CopyRetention::options),
-        policy.isPresent() && facts.policy().isEmpty(),
+        policy.map(CopyRetention::formatOptions),
+        policy.isPresent() && info.policy().isEmpty(),
         schedule.map(ScheduleRecord::name),
         schedule.filter(ScheduleRecord::paused).isPresent(),
-        policy.flatMap(_ -> facts.formerUntil()));
+        policy.flatMap(_ -> info.formerUntil()));
   }
 
   /** The options of {@code retention set} for this policy. */
-  public static String options(RetentionPolicy policy) {
+  public static String formatOptions(RetentionPolicy policy) {
     List<String> options = new ArrayList<>();
     if (policy.last() > 0) options.add("--keep-last " + policy.last());
-    if (!policy.within().isZero()) options.add("--keep-within " + Plan.span(policy.within()));
+    if (!policy.within().isZero())
+      options.add("--keep-within " + Plan.formatDuration(policy.within()));
     if (policy.hourly() > 0) options.add("--keep-hourly " + policy.hourly());
     if (policy.daily() > 0) options.add("--keep-daily " + policy.daily());
     if (policy.weekly() > 0) options.add("--keep-weekly " + policy.weekly());
     if (policy.monthly() > 0) options.add("--keep-monthly " + policy.monthly());
     if (policy.yearly() > 0) options.add("--keep-yearly " + policy.yearly());
-    if (!policy.lock().isZero()) options.add("--lock " + Plan.span(policy.lock()));
+    if (!policy.lock().isZero()) options.add("--lock " + Plan.formatDuration(policy.lock()));
     options.add("--time-zone " + policy.zone().getId());
     return String.join(" ", options);
   }
 
   /** Text like "keeps points by --keep-daily 14 --time-zone UTC (schedule retain-a0)". */
-  public String words() {
+  public String description() {
     if (policy.isEmpty()) return "keeps all points";
     return "keeps points according to %s%s (%s%s)"
         .formatted(

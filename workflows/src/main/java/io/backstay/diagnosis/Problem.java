@@ -12,17 +12,17 @@ import java.util.stream.Stream;
  *
  * @param since when the server last responded, if it is now unreachable
  * @param evidence human-readable sentences; no program parses them
- * @param better preferable remedies that are not currently possible
- * @param otherwise remedies for the volumes if the server is permanently lost
+ * @param ruledOut preferable remedies that are not currently possible
+ * @param fallbacks remedies for the volumes if the server is permanently lost
  */
 public record Problem(
     Kind kind,
-    Subject on,
+    Subject subject,
     Optional<Instant> since,
     List<String> evidence,
     Remedy remedy,
-    List<Choice.RuledOut> better,
-    List<IfGone> otherwise) {
+    List<RemedyChoice.RejectedRemedy> ruledOut,
+    List<Fallback> fallbacks) {
   /** The affected part and its condition. */
   public enum Kind {
     GROUP_STOPPED(true),
@@ -189,7 +189,7 @@ public record Problem(
     }
 
     /** The name in output, such as "archive-unreachable". */
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
@@ -199,7 +199,7 @@ public record Problem(
     }
 
     /** Whether the problem is about a pool of disks. */
-    public boolean isOfPool() {
+    public boolean isPoolProblem() {
       return name().startsWith("POOL_");
     }
 
@@ -231,36 +231,36 @@ public record Problem(
     }
 
     /** The finding for a copy in this condition. */
-    public static Kind of(Copy.Kind copy, Condition condition) {
+    public static Kind of(VolumeCopy.Kind copy, CopyCondition condition) {
       return switch (copy) {
-        case RECORD -> condition == Condition.AWAY ? CATALOG_UNREACHABLE : CATALOG_LOST;
+        case RECORD -> condition == CopyCondition.UNREACHABLE ? CATALOG_UNREACHABLE : CATALOG_LOST;
         case SOURCE -> ofStorage(condition);
         case LOG ->
             switch (condition) {
               case DAMAGED -> LOG_OVERFLOW;
               case LOST -> STORAGE_DAMAGED;
-              case FINE, AWAY, OLD, HALF_WAY -> ofStorage(condition);
+              case HEALTHY, UNREACHABLE, OUTDATED, INCOMPLETE -> ofStorage(condition);
             };
-        case STANDBY -> condition == Condition.AWAY ? STANDBY_UNREACHABLE : STANDBY_LOST;
-        case SPOOL -> condition == Condition.AWAY ? PROXY_UNREACHABLE : PROXY_LOST;
+        case STANDBY -> condition == CopyCondition.UNREACHABLE ? STANDBY_UNREACHABLE : STANDBY_LOST;
+        case SPOOL -> condition == CopyCondition.UNREACHABLE ? PROXY_UNREACHABLE : PROXY_LOST;
         case ARCHIVE ->
             switch (condition) {
-              case AWAY -> ARCHIVE_UNREACHABLE;
+              case UNREACHABLE -> ARCHIVE_UNREACHABLE;
               case LOST -> ARCHIVE_LOST;
-              case OLD -> ARCHIVE_OUTDATED;
-              case HALF_WAY -> BACKUP_INCOMPLETE;
-              case FINE, DAMAGED -> ARCHIVE_DAMAGED;
+              case OUTDATED -> ARCHIVE_OUTDATED;
+              case INCOMPLETE -> BACKUP_INCOMPLETE;
+              case HEALTHY, DAMAGED -> ARCHIVE_DAMAGED;
             };
       };
     }
 
-    private static Kind ofStorage(Condition condition) {
+    private static Kind ofStorage(CopyCondition condition) {
       return switch (condition) {
-        case AWAY -> STORAGE_UNREACHABLE;
-        case OLD -> STORAGE_OUTDATED;
-        case HALF_WAY -> RESTORE_INCOMPLETE;
+        case UNREACHABLE -> STORAGE_UNREACHABLE;
+        case OUTDATED -> STORAGE_OUTDATED;
+        case INCOMPLETE -> RESTORE_INCOMPLETE;
         case DAMAGED -> STORAGE_DAMAGED;
-        case FINE, LOST -> STORAGE_LOST;
+        case HEALTHY, LOST -> STORAGE_LOST;
       };
     }
   }
@@ -274,7 +274,7 @@ public record Problem(
       Optional<String> volume,
       Optional<String> server,
       Optional<String> schedule,
-      Optional<Copy.Kind> copy) {
+      Optional<VolumeCopy.Kind> copy) {
     public static Subject server(String name) {
       return new Subject(Optional.empty(), Optional.of(name), Optional.empty(), Optional.empty());
     }
@@ -288,7 +288,7 @@ public record Problem(
           Optional.of(name), Optional.of(server), Optional.empty(), Optional.empty());
     }
 
-    static Subject copy(String volume, Copy copy) {
+    static Subject copy(String volume, VolumeCopy copy) {
       return new Subject(
           Optional.of(volume),
           Optional.of(copy.server()),
@@ -308,17 +308,17 @@ public record Problem(
   }
 
   /** The remedy for one volume if a server never returns. */
-  public record IfGone(String volume, Remedy remedy) {}
+  public record Fallback(String volume, Remedy remedy) {}
 
   public Problem {
     evidence = List.copyOf(evidence);
-    better = List.copyOf(better);
-    otherwise = List.copyOf(otherwise);
+    ruledOut = List.copyOf(ruledOut);
+    fallbacks = List.copyOf(fallbacks);
   }
 
   /** Creates a problem that has only evidence and a remedy. */
-  public Problem(Kind kind, Subject on, String evidence, Remedy remedy) {
-    this(kind, on, Optional.empty(), List.of(evidence), remedy, List.of(), List.of());
+  public Problem(Kind kind, Subject subject, String evidence, Remedy remedy) {
+    this(kind, subject, Optional.empty(), List.of(evidence), remedy, List.of(), List.of());
   }
 
   /**
@@ -326,45 +326,49 @@ public record Problem(
    *
    * @param host the catalog's host
    */
-  public Problem givenAt(String host) {
+  public Problem forRemoteHost(String host) {
     return new Problem(
         kind,
-        on,
+        subject,
         since,
         evidence,
-        remedy.givenAt(host),
-        better,
-        otherwise.stream()
-            .map(one -> new IfGone(one.volume(), one.remedy().givenAt(host)))
+        remedy.forRemoteHost(host),
+        ruledOut,
+        fallbacks.stream()
+            .map(one -> new Fallback(one.volume(), one.remedy().forRemoteHost(host)))
             .toList());
   }
 
   /** This problem with a different remedy. */
-  public Problem with(Remedy other) {
-    return new Problem(kind, on, since, evidence, other, better, otherwise);
+  public Problem withRemedy(Remedy other) {
+    return new Problem(kind, subject, since, evidence, other, ruledOut, fallbacks);
   }
 
   /** The id stays the same as long as the problem lasts. */
   public String id() {
-    return Stream.of(Optional.of(kind.word()), on.volume(), on.server(), on.schedule())
+    return Stream.of(
+            Optional.of(kind.externalName()),
+            subject.volume(),
+            subject.server(),
+            subject.schedule())
         .flatMap(Optional::stream)
         .collect(Collectors.joining("/"));
   }
 
   /** Whether the problem is relevant to this volume. */
-  public boolean concerns(String volume) {
-    return on.volume().isEmpty() || on.volume().get().equals(volume);
+  public boolean affectsVolume(String volume) {
+    return subject.volume().isEmpty() || subject.volume().get().equals(volume);
   }
 
   /** Whether a recovery of the volume solves this problem; false for problems with settings. */
-  public boolean isOfCopy() {
-    return on.copy().isPresent()
+  public boolean isCopyProblem() {
+    return subject.copy().isPresent()
         || kind == Kind.ARCHIVE_DAMAGED
         || kind == Kind.STORAGE_NOT_SERVING;
   }
 
   /** Whether the cause is an unreachable server, which is reported as a separate problem. */
-  public boolean isOfServer() {
+  public boolean isCausedByServer() {
     return switch (kind) {
       case STORAGE_UNREACHABLE,
           STANDBY_UNREACHABLE,
@@ -374,7 +378,7 @@ public record Problem(
           DISK_FULL,
           POOL_UNAVAILABLE,
           POOL_RESTORE_ONLY ->
-          on.volume().isPresent();
+          subject.volume().isPresent();
       default -> false;
     };
   }
@@ -384,24 +388,24 @@ public record Problem(
    * for every server on the local host. A server on another host blocks nothing.
    */
   public boolean blocksOtherRepairs() {
-    return on.volume().isEmpty()
+    return subject.volume().isEmpty()
         && (kind == Kind.CATALOG_UNREACHABLE
-            || remedy.steps().stream().anyMatch(Step.Up.class::isInstance));
+            || remedy.steps().stream().anyMatch(RemedyStep.StartServers.class::isInstance));
   }
 
   /** The name of the volume, server or schedule, in that order of preference; otherwise "group". */
-  public String about() {
-    return on.volume().or(on::server).or(on::schedule).orElse("group");
+  public String subjectName() {
+    return subject.volume().or(subject::server).or(subject::schedule).orElse("group");
   }
 
   /**
    * The evidence and the command on one line. If the command may lose data, the line instead points
    * to {@code doctor}, which explains the risk.
    */
-  public String line() {
+  public String summary() {
     String found = String.join("; ", evidence);
     // A command that gives up a disk must not be shown without its condition.
-    boolean isConditional = kind.isOfPool() && remedy.task().isPresent();
+    boolean isConditional = kind.isPoolProblem() && remedy.manualTask().isPresent();
     if (isConditional
         || remedy.needsApproval()
         || !remedy.loses().isEmpty() && remedy.command().isEmpty())

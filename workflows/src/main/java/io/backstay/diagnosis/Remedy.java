@@ -14,50 +14,54 @@ import java.util.stream.Stream;
  * @param advice what the operator should consider first, such as an alternative that loses less;
  *     empty if none
  */
-public record Remedy(Way way, List<Step> steps, String loses, String advice) {
+public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, String advice) {
   public Remedy {
     steps = List.copyOf(steps);
   }
 
   /** A remedy that loses nothing. */
-  public static Remedy harmless(Way way, Step... steps) {
-    return new Remedy(way, List.of(steps), "", "");
+  public static Remedy lossless(RemedyKind kind, RemedyStep... steps) {
+    return new Remedy(kind, List.of(steps), "", "");
   }
 
   /** A remedy that must be performed manually. */
-  public static Remedy byHand(String task, Step... then) {
+  public static Remedy manual(String task, RemedyStep... then) {
     return new Remedy(
-        Way.MANUAL,
-        Stream.concat(Stream.of(new Step.ByHand(task)), Stream.of(then)).toList(),
+        RemedyKind.MANUAL,
+        Stream.concat(Stream.of(new RemedyStep.Manual(task)), Stream.of(then)).toList(),
         "",
         "");
   }
 
   /** This remedy, with a warning that it destroys the given data. */
-  public Remedy losing(String data) {
-    return new Remedy(way, steps, data, advice);
+  public Remedy withLoss(String data) {
+    return new Remedy(kind, steps, data, advice);
   }
 
   /** This remedy as shown on another host, where users can only start and stop servers. */
-  Remedy givenAt(String host) {
+  Remedy forRemoteHost(String host) {
     return new Remedy(
-        way,
+        kind,
         steps.stream()
             .map(step ->
                 switch (step) {
-                  case Step.Up _, Step.Signal _, Step.EndTest _, Step.ByHand _, Step.OnHost _ ->
+                  case RemedyStep.StartServers _,
+                      RemedyStep.SignalProcess _,
+                      RemedyStep.EndSimulation _,
+                      RemedyStep.Manual _,
+                      RemedyStep.Remote _ ->
                       step;
-                  case Step.Run _,
-                      Step.Kick _,
-                      Step.Adopt _,
-                      Step.AcceptLoss _,
-                      Step.StopVolume _,
-                      Step.StartVolume _,
-                      Step.EndRun _,
-                      Step.Disk _,
-                      Step.StartRepair _,
-                      Step.Rejoin _ ->
-                      new Step.OnHost(host, step);
+                  case RemedyStep.StartWorkflow _,
+                      RemedyStep.Kick _,
+                      RemedyStep.Adopt _,
+                      RemedyStep.AcceptLoss _,
+                      RemedyStep.StopVolume _,
+                      RemedyStep.StartVolume _,
+                      RemedyStep.TerminateRun _,
+                      RemedyStep.ChangeDisk _,
+                      RemedyStep.StartRepair _,
+                      RemedyStep.Rejoin _ ->
+                      new RemedyStep.Remote(host, step);
                 })
             .toList(),
         loses,
@@ -65,17 +69,17 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   }
 
   /** This remedy, with all its commands to be typed on another host. */
-  public Remedy on(String host) {
-    return new Remedy(way, steps.stream().map(step -> step.on(host)).toList(), loses, advice);
+  public Remedy onHost(String host) {
+    return new Remedy(kind, steps.stream().map(step -> step.onHost(host)).toList(), loses, advice);
   }
 
   /** The other host on which all commands must be typed; empty if there is no single such host. */
   public Optional<String> host() {
     List<Optional<String>> hosts =
         steps.stream()
-            .filter(step -> !(step instanceof Step.ByHand))
+            .filter(step -> !(step instanceof RemedyStep.Manual))
             .map(step ->
-                step instanceof Step.OnHost there
+                step instanceof RemedyStep.Remote there
                     ? Optional.of(there.host())
                     : Optional.<String>empty())
             .distinct()
@@ -84,12 +88,12 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   }
 
   /** This remedy as typed on its {@link #host}, without ssh. */
-  public Remedy typedThere() {
+  public Remedy withoutSsh() {
     if (host().isEmpty()) return this;
     return new Remedy(
-        way,
+        kind,
         steps.stream()
-            .map(step -> step instanceof Step.OnHost there ? there.step() : step)
+            .map(step -> step instanceof RemedyStep.Remote there ? there.step() : step)
             .toList(),
         loses,
         advice);
@@ -98,14 +102,14 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   /** Whether an operator must accept a loss. */
   public boolean needsApproval() {
     // A server that holds no data of its own can be replaced without approval.
-    return way.needsApproval() && (way != Way.REPLACE || !loses.isEmpty());
+    return kind.needsApproval() && (kind != RemedyKind.REPLACE || !loses.isEmpty());
   }
 
   /** The manual step that must be done first, if any. */
-  public Optional<String> task() {
+  public Optional<String> manualTask() {
     return steps.stream()
-        .filter(Step.ByHand.class::isInstance)
-        .map(step -> ((Step.ByHand) step).task())
+        .filter(RemedyStep.Manual.class::isInstance)
+        .map(step -> ((RemedyStep.Manual) step).task())
         .findFirst();
   }
 
@@ -120,10 +124,10 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   public String command(Optional<Path> directory) {
     String backstay =
         directory
-            .map(path -> "backstay --dir %s ".formatted(CommandOfRun.quoted(path.toString())))
+            .map(path -> "backstay --dir %s ".formatted(RunCommandFormatter.quote(path.toString())))
             .orElse("backstay ");
     return steps.stream()
-        .map(Step::command)
+        .map(RemedyStep::command)
         .filter(line -> !line.isEmpty())
         .map(line -> line.startsWith("backstay ") ? backstay + line.substring(9) : line)
         .collect(Collectors.joining(" && "));

@@ -24,34 +24,34 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
 
   /**
    * @param known names of all volumes in the catalog
-   * @param answers the replies, by server name
+   * @param replies the replies, by server name
    */
-  public static List<UnknownVolume> of(Set<String> known, Map<String, Reply.Volumes> answers) {
+  public static List<UnknownVolume> findAll(Set<String> known, Map<String, Reply.Volumes> replies) {
     Map<String, UnknownVolume> unknown = new TreeMap<>();
-    for (Map.Entry<String, Reply.Volumes> answer : new TreeMap<>(answers).entrySet())
-      for (Reply.VolumeFacts facts : answer.getValue().volumes()) {
+    for (Map.Entry<String, Reply.Volumes> reply : new TreeMap<>(replies).entrySet())
+      for (Reply.VolumeInfo info : reply.getValue().volumes()) {
         // Ignore proxies: their data is useless without an image.
-        boolean isThere = facts.recordVersion() > 0 && facts.spool().isEmpty();
+        boolean isThere = info.recordVersion() > 0 && info.spool().isEmpty();
         // Quarantined copies are known and are left unchanged (rule J4).
-        if (!isThere || known.contains(facts.volume()) || Names.isSetAside(facts.volume()))
+        if (!isThere || known.contains(info.volume()) || Names.isQuarantined(info.volume()))
           continue;
-        UnknownVolume found = new UnknownVolume(facts.volume(), List.of(), false);
+        UnknownVolume found = new UnknownVolume(info.volume(), List.of(), false);
         unknown.put(
-            facts.volume(),
+            info.volume(),
             unknown
-                .getOrDefault(facts.volume(), found)
-                .at(answer.getKey(), facts.archive().isEmpty()));
+                .getOrDefault(info.volume(), found)
+                .withServer(reply.getKey(), info.archive().isEmpty()));
       }
     return List.copyOf(unknown.values());
   }
 
-  private UnknownVolume at(String server, boolean isStorage) {
+  private UnknownVolume withServer(String server, boolean isStorage) {
     List<String> more = new ArrayList<>(servers);
     more.add(server);
     return new UnknownVolume(name, more, isServed || isStorage);
   }
 
-  public Problem problem() {
+  public Problem toProblem() {
     return new Problem(
         Problem.Kind.VOLUME_UNKNOWN,
         Problem.Subject.volume(name),
@@ -60,8 +60,8 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
             "%s on %s is not in the catalog"
                 .formatted(isServed ? "the volume" : "a backup", String.join(", ", servers))),
         new Remedy(
-            Way.ADOPT,
-            List.of(new Step.Adopt(name)),
+            RemedyKind.ADOPT,
+            List.of(new RemedyStep.Adopt(name)),
             "",
             isServed
                 ? ""

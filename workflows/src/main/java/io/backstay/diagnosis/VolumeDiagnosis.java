@@ -3,17 +3,17 @@ package io.backstay.diagnosis;
 import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.policy.Lateness;
-import io.backstay.policy.Placement;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.OverdueChecker;
+import io.backstay.policy.PlacementPolicy;
 import io.backstay.policy.RetentionSchedules;
-import io.backstay.policy.UnverifiedSource;
+import io.backstay.policy.SourceVerifyPolicy;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.ScrubFacts;
+import io.backstay.wire.ScrubInfo;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
@@ -23,7 +23,7 @@ import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import io.backstay.workflow.restore.RestoreDrillWorkflow;
 import io.backstay.workflow.retention.SetRetentionWorkflow;
-import io.backstay.workflow.retention.SharedRetentions;
+import io.backstay.workflow.retention.SharedRetentionLookup;
 import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflow;
@@ -35,125 +35,131 @@ import java.util.Set;
 
 /** Finds the problems of one volume (rules P5 to P7). */
 public final class VolumeDiagnosis {
-  private final Evidence evidence;
-  private final ProtectionRecord record;
-  private final Examination.Result result;
-  private final Remedies remedies;
+  private final VolumeEvidence evidence;
+  private final VolumeRecord record;
+  private final CopyExaminer.Result result;
+  private final RemedyBuilder remedies;
 
-  public VolumeDiagnosis(Evidence evidence, Site site) {
+  public VolumeDiagnosis(VolumeEvidence evidence, RemedyContext remedyContext) {
     this.evidence = evidence;
     this.record = evidence.record();
-    this.result = Examination.of(evidence);
-    this.remedies = new Remedies(evidence, site);
+    this.result = CopyExaminer.examine(evidence);
+    this.remedies = new RemedyBuilder(evidence, remedyContext);
   }
 
-  public ProtectionRecord record() {
+  public VolumeRecord record() {
     return record;
   }
 
-  public Conditions conditions() {
+  public CopyConditions conditions() {
     return result.conditions();
   }
 
   /** A human-readable reason why a copy is unhealthy. */
-  public String reason(Copy copy) {
+  public String reason(VolumeCopy copy) {
     return result.reasons().get(copy);
   }
 
   /** Archives that lack changes, which may be either in transit or lost. */
-  public Set<String> lacking() {
+  public Set<String> archivesMissingChanges() {
     return result.lacking();
   }
 
   /** Whether a proxy is successfully sending changes to the given archive. */
   public boolean isReceiving(String archive) {
-    return evidence.heard().keySet().stream()
-        .flatMap(server -> evidence.at(server).flatMap(Reply.VolumeFacts::spool).stream())
+    return evidence.replies().keySet().stream()
+        .flatMap(server -> evidence.infoAt(server).flatMap(Reply.VolumeInfo::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
         .anyMatch(one ->
             one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
   }
 
   /** Converts the repair method chosen for a copy to a remedy. */
-  public Remedy remedy(Copy copy, Choice choice) {
-    return remedies.of(copy, choice);
+  public Remedy remedy(VolumeCopy copy, RemedyChoice choice) {
+    return remedies.build(copy, choice);
   }
 
   /**
    * All problems of the volume, in repair order. Omits delays that are caused by a problem with a
    * copy or a server.
    */
-  public List<Problem> problems(Lateness lateness, Placement placement) {
-    List<Problem> problems = new ArrayList<>(copies());
-    for (Problem one : said()) if (!isTreatedBy(problems, one)) problems.add(one);
-    LogPath path = new LogPath(evidence);
-    if (problems.isEmpty()) problems.addAll(path.delays());
+  public List<Problem> problems(OverdueChecker overdueChecker, PlacementPolicy placement) {
+    List<Problem> problems = new ArrayList<>(copyProblems());
+    for (Problem one : reportedProblems()) if (!isTreatedBy(problems, one)) problems.add(one);
+    LogPipelineDiagnoser path = new LogPipelineDiagnoser(evidence);
+    if (problems.isEmpty()) problems.addAll(path.checkDelays());
     if (problems.isEmpty())
-      for (String archive : record.archives()) unverified(archive).ifPresent(problems::add);
-    problems.addAll(path.filling());
-    evidence.at(record.storage()).flatMap(this::device).ifPresent(problems::add);
-    evidence.at(record.storage()).flatMap(this::exposed).ifPresent(problems::add);
-    for (String archive : record.copies()) damagedPoints(archive).ifPresent(problems::add);
-    for (Lateness.Late late :
-        lateness.of(record, Lateness.Facts.in(evidence.heard(), record.volume()), evidence.now()))
-      if (isKnownAndUnexplained(late))
+      for (String archive : record.archives()) checkUnverified(archive).ifPresent(problems::add);
+    problems.addAll(path.checkLogFilling());
+    evidence.infoAt(record.storage()).flatMap(this::checkDevice).ifPresent(problems::add);
+    evidence.infoAt(record.storage()).flatMap(this::checkExposed).ifPresent(problems::add);
+    for (String archive : record.allArchives())
+      checkDamagedPoints(archive).ifPresent(problems::add);
+    for (OverdueChecker.OverdueItem overdueItem :
+        overdueChecker.findOverdue(
+            record,
+            OverdueChecker.InfoSource.from(evidence.replies(), record.volume()),
+            evidence.now()))
+      if (isKnownAndUnexplained(overdueItem))
         problems.add(
             new Problem(
                 Kind.SCHEDULE_LATE,
-                Subject.schedule(record.volume(), late.schedule()),
-                late.what(),
-                Remedy.harmless(Way.RESEND, new Step.Run(renewal(late)))));
-    if (lateness.isKnown())
-      for (String archive : record.copies())
-        unscheduled(archive, lateness.schedules())
-            .or(() -> uncovered(archive, lateness.schedules()))
+                Subject.schedule(record.volume(), overdueItem.schedule()),
+                overdueItem.description(),
+                Remedy.lossless(
+                    RemedyKind.RESEND, new RemedyStep.StartWorkflow(renewal(overdueItem)))));
+    if (overdueChecker.isKnown())
+      for (String archive : record.allArchives())
+        checkUnscheduled(archive, overdueChecker.schedules())
+            .or(() -> checkUncovered(archive, overdueChecker.schedules()))
             .ifPresent(problems::add);
-    placement.together(record).ifPresent(found -> problems.add(together(found)));
+    placement.findColocation(record).ifPresent(found -> problems.add(colocationProblem(found)));
     return List.copyOf(problems);
   }
 
-  private Optional<Problem> unverified(String archive) {
+  private Optional<Problem> checkUnverified(String archive) {
     return evidence
-        .at(record.storage())
+        .infoAt(record.storage())
         .flatMap(source ->
-            evidence.at(archive).flatMap(copy -> UnverifiedSource.unverifiedSince(source, copy)))
+            evidence
+                .infoAt(archive)
+                .flatMap(copy -> SourceVerifyPolicy.unverifiedSince(source, copy)))
         .map(since ->
             new Problem(
                 Kind.SOURCE_UNVERIFIED,
                 Subject.volumeAt(record.volume(), archive),
                 "other programs may have written to %s before %s, and it has not been compared with %s since. The comparison starts automatically"
                     .formatted(record.device(), since, archive),
-                Remedy.harmless(
-                    Way.RESEND,
-                    new Step.Run(
+                Remedy.lossless(
+                    RemedyKind.RESEND,
+                    new RemedyStep.StartWorkflow(
                         new VerifySourceWorkflow.Input(
-                            record.volume(), record.unlessPrimary(archive), null)))));
+                            record.volume(), record.nullIfPrimary(archive), null)))));
   }
 
-  private Optional<Problem> exposed(Reply.VolumeFacts facts) {
-    return facts
-        .log()
-        .flatMap(Reply.LogFacts::hideFailure)
+  private Optional<Problem> checkExposed(Reply.VolumeInfo info) {
+    return info.log()
+        .flatMap(Reply.LogInfo::hideFailure)
         .map(failure ->
             new Problem(
                 Kind.SOURCE_EXPOSED,
                 Subject.volumeAt(record.volume(), record.storage()),
                 "%s could not be hidden from udev, so the host may mount it directly at boot: %s"
                     .formatted(record.device(), failure),
-                Remedy.byHand(
+                Remedy.manual(
                     "fix the cause, then run: backstay server restart " + record.storage())));
   }
 
   /** A volume that cannot be served has no device either, but that is reported already. */
-  private Optional<Problem> device(Reply.VolumeFacts facts) {
+  private Optional<Problem> checkDevice(Reply.VolumeInfo info) {
     Optional<AttachmentStatus> device =
-        facts.attachment().filter(status -> status.problem().isPresent());
+        info.attachment().filter(status -> status.problem().isPresent());
     if (device.isEmpty()) return Optional.empty();
     String volume = record.volume();
     String storage = record.storage();
     boolean isStalled = device.get().state() == AttachmentStatus.State.STALLED;
-    boolean isServed = facts.log().isPresent();
-    boolean isStopped = !isServed && facts.troubles().isEmpty();
+    boolean isServed = info.log().isPresent();
+    boolean isStopped = !isServed && info.problems().isEmpty();
     if (!isServed && !isStopped && !isStalled) return Optional.empty();
     String task;
     if (isStopped) task = "the volume is stopped; run: backstay volume start " + volume;
@@ -167,51 +173,53 @@ public final class VolumeDiagnosis {
             isStalled ? Kind.DEVICE_STALLED : Kind.DEVICE_MISSING,
             Subject.volumeAt(volume, storage),
             device.get().problem().get(),
-            Remedy.byHand(task)));
+            Remedy.manual(task)));
   }
 
   /**
    * Remains after new points are good again. Until a heal is tried, the archive names the points.
    */
-  private Optional<Problem> damagedPoints(String archive) {
+  private Optional<Problem> checkDamagedPoints(String archive) {
     return evidence
-        .at(archive)
-        .filter(facts -> facts.trouble(ReportedProblem.Kind.DAMAGED).isEmpty())
-        .flatMap(Reply.VolumeFacts::scrub)
-        .flatMap(ScrubFacts::damage)
+        .infoAt(archive)
+        .filter(info -> info.findProblem(ReportedProblem.Kind.DAMAGED).isEmpty())
+        .flatMap(Reply.VolumeInfo::scrub)
+        .flatMap(ScrubInfo::damage)
         .map(damage ->
             new Problem(
                 Kind.POINTS_DAMAGED,
                 Subject.volumeAt(record.volume(), archive),
                 "on %s, %s".formatted(archive, String.join("; ", damage.files())),
-                Remedy.byHand(
+                Remedy.manual(
                     "check the disks of %s. Another archive may have intact copies of these points. The finding ends when they are deleted or retention removes them"
                         .formatted(archive))));
   }
 
   /** Lateness is unknown if the archive is down. A storage server outage is reported separately. */
-  private boolean isKnownAndUnexplained(Lateness.Late late) {
+  private boolean isKnownAndUnexplained(OverdueChecker.OverdueItem overdueItem) {
     boolean isBucket =
-        evidence.heard().values().stream().anyMatch(all -> all.bucket(late.archive()).isPresent());
-    return (isBucket || evidence.answers(late.archive())) && evidence.answers(record.storage());
+        evidence.replies().values().stream()
+            .anyMatch(all -> all.bucket(overdueItem.archive()).isPresent());
+    return (isBucket || evidence.isReachable(overdueItem.archive()))
+        && evidence.isReachable(record.storage());
   }
 
   private static boolean isTreatedBy(List<Problem> others, Problem problem) {
-    List<Step> steps = problem.remedy().steps();
+    List<RemedyStep> steps = problem.remedy().steps();
     return !steps.isEmpty()
         && others.stream().anyMatch(other -> other.remedy().steps().equals(steps));
   }
 
   /** Problems with copies, in repair order. Copies that need the same steps share one problem. */
-  public List<Problem> copies() {
-    Conditions conditions = result.conditions();
+  public List<Problem> copyProblems() {
+    CopyConditions conditions = result.conditions();
     List<Problem> problems = new ArrayList<>();
-    for (Copy copy : conditions.findings(record.primary())) {
-      boolean isUnreachable = conditions.of(copy) == Condition.AWAY;
+    for (VolumeCopy copy : conditions.unhealthyCopies(record.primary())) {
+      boolean isUnreachable = conditions.conditionOf(copy) == CopyCondition.UNREACHABLE;
       // If the server is reachable, its own report explains why the copy is not usable yet.
-      if (isUnreachable && evidence.answers(copy.server())) continue;
+      if (isUnreachable && evidence.isReachable(copy.server())) continue;
       Problem problem = problem(conditions, copy);
-      List<Step> steps = problem.remedy().steps();
+      List<RemedyStep> steps = problem.remedy().steps();
       // If no archive has a backup, back up to the first archive; the others replicate from it.
       boolean isTreated =
           !isUnreachable
@@ -225,21 +233,23 @@ public final class VolumeDiagnosis {
     return problems;
   }
 
-  private Problem problem(Conditions conditions, Copy copy) {
-    Choice choice = Ways.choose(conditions, copy);
+  private Problem problem(CopyConditions conditions, VolumeCopy copy) {
+    RemedyChoice choice = RemedySelector.choose(conditions, copy);
     return new Problem(
-        Kind.of(copy.kind(), conditions.of(copy)),
+        Kind.of(copy.kind(), conditions.conditionOf(copy)),
         Subject.copy(record.volume(), copy),
         Optional.empty(),
         List.of(result.reasons().get(copy)),
-        remedies.of(copy, choice),
+        remedies.build(copy, choice),
         choice.ruledOut(),
-        choice.way() == Way.WAIT ? ifGone(copy, choice.from().server()) : List.of());
+        choice.kind() == RemedyKind.WAIT
+            ? fallbackIfLost(copy, choice.from().server())
+            : List.of());
   }
 
-  private List<Problem.IfGone> ifGone(Copy copy, String server) {
-    Choice choice = Ways.choose(result.conditions().without(server), copy);
-    return List.of(new Problem.IfGone(record.volume(), remedies.of(copy, choice)));
+  private List<Problem.Fallback> fallbackIfLost(VolumeCopy copy, String server) {
+    RemedyChoice choice = RemedySelector.choose(result.conditions().withServerLost(server), copy);
+    return List.of(new Problem.Fallback(record.volume(), remedies.build(copy, choice)));
   }
 
   /**
@@ -248,112 +258,118 @@ public final class VolumeDiagnosis {
    *
    * @param gone all unreachable servers
    */
-  public Optional<Problem.IfGone> ifGone(Set<String> gone, String server) {
-    Conditions left = result.conditions().withRecord();
-    for (String one : gone) left = left.without(one);
-    for (Map.Entry<Copy, Condition> one : left.copies().entrySet()) {
-      Copy copy = one.getKey();
-      if (!copy.server().equals(server) || copy.kind() == Copy.Kind.RECORD) continue;
-      if (one.getValue() == Condition.LOST)
+  public Optional<Problem.Fallback> fallbackIfLost(Set<String> gone, String server) {
+    CopyConditions left = result.conditions().withHealthyRecord();
+    for (String one : gone) left = left.withServerLost(one);
+    for (Map.Entry<VolumeCopy, CopyCondition> one : left.copies().entrySet()) {
+      VolumeCopy copy = one.getKey();
+      if (!copy.server().equals(server) || copy.kind() == VolumeCopy.Kind.RECORD) continue;
+      if (one.getValue() == CopyCondition.LOST)
         return Optional.of(
-            new Problem.IfGone(record.volume(), remedies.of(copy, Ways.choose(left, copy))));
+            new Problem.Fallback(
+                record.volume(), remedies.build(copy, RemedySelector.choose(left, copy))));
     }
     return Optional.empty();
   }
 
   /** Problems that servers report for the volume, other than the conditions of its copies. */
-  public List<Problem> said() {
+  public List<Problem> reportedProblems() {
     List<Problem> problems = new ArrayList<>();
-    for (String server : evidence.heard().keySet())
-      for (ReportedProblem trouble :
-          evidence.at(server).map(Reply.VolumeFacts::troubles).orElse(List.of()))
-        problem(server, trouble).ifPresent(problems::add);
+    for (String server : evidence.replies().keySet())
+      for (ReportedProblem reported :
+          evidence.infoAt(server).map(Reply.VolumeInfo::problems).orElse(List.of()))
+        problem(server, reported).ifPresent(problems::add);
     return problems;
   }
 
-  private Optional<Problem> problem(String server, ReportedProblem trouble) {
+  private Optional<Problem> problem(String server, ReportedProblem reported) {
     String volume = record.volume();
-    String archive = record().unlessPrimary(server);
-    boolean hasCopies = record.copiesBut(server).stream().anyMatch(other -> newest(other) >= 0);
-    return switch (trouble.kind()) {
+    String archive = record().nullIfPrimary(server);
+    boolean hasCopies =
+        record.allArchivesExcept(server).stream().anyMatch(other -> newest(other) >= 0);
+    return switch (reported.kind()) {
       case DEVICE_LONGER, DEVICE_SHORTER ->
-          told(Kind.SIZE_CHANGED, server, trouble, resized(trouble));
+          fromReported(Kind.SIZE_CHANGED, server, reported, resizeRemedy(reported));
       case DEVICE_FAILS, NOT_SERVED ->
-          told(
+          fromReported(
               Kind.STORAGE_NOT_SERVING,
               server,
-              trouble,
-              Remedy.byHand("fix the cause; %s then serves the volume again".formatted(server)));
+              reported,
+              Remedy.manual("fix the cause; %s then serves the volume again".formatted(server)));
       case OPENING ->
-          told(
+          fromReported(
               Kind.STORAGE_NOT_SERVING,
               server,
-              trouble,
-              Remedy.byHand(
+              reported,
+              Remedy.manual(
                   "wait until %s has replayed the log. If that takes more than a few minutes, check that the volume's data and log disks are responding"
                       .formatted(server)));
       case FILE_DELETED ->
-          told(
+          fromReported(
               Kind.FILE_DELETED,
               server,
-              trouble,
-              Remedy.harmless(
-                  Way.RESTART, new Step.StopVolume(volume), new Step.StartVolume(volume)));
+              reported,
+              Remedy.lossless(
+                  RemedyKind.RESTART,
+                  new RemedyStep.StopVolume(volume),
+                  new RemedyStep.StartVolume(volume)));
       case DAMAGED ->
-          told(
+          fromReported(
               Kind.ARCHIVE_DAMAGED,
               server,
-              trouble,
-              Remedy.harmless(
-                  Way.REPLICATE,
-                  new Step.Run(
+              reported,
+              Remedy.lossless(
+                  RemedyKind.REPLICATE,
+                  new RemedyStep.StartWorkflow(
                       hasCopies
                           ? new HealWorkflow.Input(volume, server, null)
-                          : damage(server).isPresent()
+                          : describeDamage(server).isPresent()
                               ? new FullBackupWorkflow.Input(volume, null, archive)
                               : new HashBackupWorkflow.Input(volume, null, archive))));
       case NOT_HEALED ->
-          told(
+          fromReported(
               Kind.ARCHIVE_DAMAGED,
               server,
-              trouble,
-              Remedy.harmless(
-                  Way.FULL_BACKUP,
-                  new Step.Run(new FullBackupWorkflow.Input(volume, null, archive))));
+              reported,
+              Remedy.lossless(
+                  RemedyKind.FULL_BACKUP,
+                  new RemedyStep.StartWorkflow(
+                      new FullBackupWorkflow.Input(volume, null, archive))));
       case DIFFERS ->
-          told(
+          fromReported(
               Kind.ARCHIVE_DAMAGED,
               server,
-              trouble,
-              Remedy.harmless(
-                  Way.HASH_BACKUP,
-                  new Step.Run(new HashBackupWorkflow.Input(volume, null, archive))));
+              reported,
+              Remedy.lossless(
+                  RemedyKind.HASH_BACKUP,
+                  new RemedyStep.StartWorkflow(
+                      new HashBackupWorkflow.Input(volume, null, archive))));
       case DIFFS_MISSING ->
           record.streamsTo(server)
               ? Optional.empty() // Already reported as the condition of a copy.
-              : told(Kind.ARCHIVE_DAMAGED, server, trouble, refilled(server));
+              : fromReported(Kind.ARCHIVE_DAMAGED, server, reported, refillRemedy(server));
       case INDEXING ->
-          told(
+          fromReported(
               Kind.ARCHIVE_INDEXING,
               server,
-              trouble,
-              Remedy.byHand("wait; the volume's backups and restores will resume automatically"));
+              reported,
+              Remedy.manual("wait; the volume's backups and restores will resume automatically"));
       case UNREADABLE ->
-          told(
+          fromReported(
               Kind.ARCHIVE_DAMAGED,
               server,
-              trouble,
-              Remedy.byHand("check the disk on %s; Backstay will retry".formatted(server)));
+              reported,
+              Remedy.manual("check the disk on %s; Backstay will retry".formatted(server)));
       case REWRITTEN ->
-          told(
+          fromReported(
               Kind.VOLUME_REWRITTEN,
               server,
-              trouble,
-              Remedy.byHand(
+              reported,
+              Remedy.manual(
                   "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retention set %1$s --help"
                       .formatted(record.volume())));
       case EXPORT_FAILING ->
-          told(Kind.EXPORT_FAILING, server, trouble, Remedy.byHand("close the export"));
+          fromReported(Kind.EXPORT_FAILING, server, reported, Remedy.manual("close the export"));
       case DETACHED -> Optional.empty();
       // These are already reported as conditions of the copies.
       case RESTORING,
@@ -362,72 +378,79 @@ public final class VolumeDiagnosis {
           OTHER_DEVICE,
           LOG_GONE,
           WRITES_MISSING,
-          PUT_BACK,
+          ROLLED_BACK,
           LOG_DISCARDED,
           NOT_FOLLOWED ->
           Optional.empty();
     };
   }
 
-  private Optional<Problem> told(Kind kind, String server, ReportedProblem trouble, Remedy remedy) {
+  private Optional<Problem> fromReported(
+      Kind kind, String server, ReportedProblem reported, Remedy remedy) {
     return Optional.of(
-        new Problem(kind, Subject.volumeAt(record.volume(), server), trouble.found(), remedy));
+        new Problem(kind, Subject.volumeAt(record.volume(), server), reported.found(), remedy));
   }
 
   /** Repairs an archive from another archive that has newer points, or else from the source. */
-  private Remedy refilled(String archive) {
+  private Remedy refillRemedy(String archive) {
     String volume = record.volume();
-    return record.copiesBut(archive).stream()
+    return record.allArchivesExcept(archive).stream()
         .filter(it -> newest(it) > newest(archive))
         .findFirst()
         .map(from ->
-            Remedy.harmless(
-                Way.REPLICATE,
-                new Step.Run(
+            Remedy.lossless(
+                RemedyKind.REPLICATE,
+                new RemedyStep.StartWorkflow(
                     new ReplicateWorkflow.Input(
-                        volume, archive, record().unlessPrimary(from), null, null))))
+                        volume, archive, record().nullIfPrimary(from), null, null))))
         .orElseGet(() ->
-            Remedy.harmless(
-                Way.HASH_BACKUP,
-                new Step.Run(
-                    new HashBackupWorkflow.Input(volume, null, record().unlessPrimary(archive)))));
+            Remedy.lossless(
+                RemedyKind.HASH_BACKUP,
+                new RemedyStep.StartWorkflow(
+                    new HashBackupWorkflow.Input(volume, null, record().nullIfPrimary(archive)))));
   }
 
   /** Describes any damage at the given archive that affects new points. */
-  public Optional<String> damage(String archive) {
+  public Optional<String> describeDamage(String archive) {
     return evidence
-        .at(archive)
-        .flatMap(Reply.VolumeFacts::archive)
-        .flatMap(Reply.ArchiveFacts::damage);
+        .infoAt(archive)
+        .flatMap(Reply.VolumeInfo::archive)
+        .flatMap(Reply.ArchiveVolumeInfo::damage);
   }
 
   /** Whether the archive has lost diffs that it had stored. */
   public boolean hasLostDiffs(String archive) {
     return evidence
-        .at(archive)
-        .flatMap(facts -> facts.trouble(ReportedProblem.Kind.DIFFS_MISSING))
+        .infoAt(archive)
+        .flatMap(info -> info.findProblem(ReportedProblem.Kind.DIFFS_MISSING))
         .isPresent();
   }
 
   private long newest(String archive) {
-    return evidence.at(archive).flatMap(Reply.VolumeFacts::newest).map(Point::gid).orElse(-1L);
+    return evidence
+        .infoAt(archive)
+        .flatMap(Reply.VolumeInfo::newestPoint)
+        .map(Point::gid)
+        .orElse(-1L);
   }
 
-  private Remedy resized(ReportedProblem trouble) {
-    Optional<Long> size = evidence.source().map(found -> found.facts().sizeBytes());
-    return trouble.kind() == ReportedProblem.Kind.DEVICE_LONGER && size.isPresent()
-        ? Remedy.harmless(
-            Way.HASH_BACKUP, new Step.Run(new ResizeWorkflow.Input(record.volume(), size.get())))
-        : Remedy.byHand(
+  private Remedy resizeRemedy(ReportedProblem reported) {
+    Optional<Long> size = evidence.source().map(found -> found.info().sizeBytes());
+    return reported.kind() == ReportedProblem.Kind.DEVICE_LONGER && size.isPresent()
+        ? Remedy.lossless(
+            RemedyKind.HASH_BACKUP,
+            new RemedyStep.StartWorkflow(new ResizeWorkflow.Input(record.volume(), size.get())))
+        : Remedy.manual(
             "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
                 .formatted(record.volume()));
   }
 
-  private RunInput<?> renewal(Lateness.Late late) {
+  private RunInput<?> renewal(OverdueChecker.OverdueItem overdueItem) {
     String volume = record.volume();
-    String archive = record().unlessPrimary(late.archive());
-    return switch (late.run()) {
-      case "Replicate" -> new ReplicateWorkflow.Input(volume, late.archive(), null, null, null);
+    String archive = record().nullIfPrimary(overdueItem.archive());
+    return switch (overdueItem.run()) {
+      case "Replicate" ->
+          new ReplicateWorkflow.Input(volume, overdueItem.archive(), null, null, null);
       case "RestoreDrill" -> new RestoreDrillWorkflow.Input(volume, archive);
       case "VerifyRestore" -> new VerifyRestoreWorkflow.Input(volume, null, archive);
       case "VerifySource" -> new VerifySourceWorkflow.Input(volume, archive, null);
@@ -441,61 +464,64 @@ public final class VolumeDiagnosis {
    * Only an operator may add the schedule, because it deletes points. While retention is paused
    * after a volume rewrite, the command is not offered, because it would end the pause (rule U14).
    */
-  private Optional<Problem> unscheduled(String archive, List<ScheduleRecord> schedules) {
+  private Optional<Problem> checkUnscheduled(String archive, List<ScheduleRecord> schedules) {
     return evidence
-        .at(archive)
-        .filter(facts -> facts.trouble(ReportedProblem.Kind.REWRITTEN).isEmpty())
-        .map(Reply.VolumeFacts::retention)
+        .infoAt(archive)
+        .filter(info -> info.findProblem(ReportedProblem.Kind.REWRITTEN).isEmpty())
+        .map(Reply.VolumeInfo::retention)
         .filter(retention -> retention.policy().isPresent())
-        .filter(
-            retention -> new RetentionSchedules(schedules).of(record, archive, retention).isEmpty())
+        .filter(retention ->
+            new RetentionSchedules(schedules).forCopy(record, archive, retention).isEmpty())
         .map(retention ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
                 Subject.volumeAt(record.volume(), archive),
                 "%s has a retention policy, but no schedule applies it, so old points are never removed"
                     .formatted(archive),
-                Remedy.byHand(
+                Remedy.manual(
                     "check that you still want this policy; add --dry-run to the command to"
                         + " see what it would remove",
-                    new Step.Run(
+                    new RemedyStep.StartWorkflow(
                         new SetRetentionWorkflow.Input(
                             record.volume(), archive, retention.policy().get())))));
   }
 
   /** Reports a copy that no shared policy covers because its archive joined the group later. */
-  private Optional<Problem> uncovered(String archive, List<ScheduleRecord> schedules) {
-    Optional<RetentionPolicy> shared = SharedRetentions.policy(schedules, record, record.primary());
-    if (shared.isEmpty() || SharedRetentions.grant(schedules, record, archive).isPresent())
+  private Optional<Problem> checkUncovered(String archive, List<ScheduleRecord> schedules) {
+    Optional<RetentionPolicy> shared =
+        SharedRetentionLookup.findPolicy(schedules, record, record.primary());
+    if (shared.isEmpty() || SharedRetentionLookup.findGrant(schedules, record, archive).isPresent())
       return Optional.empty();
     return evidence
-        .at(archive)
-        .filter(facts -> facts.retention().policy().isEmpty())
+        .infoAt(archive)
+        .filter(info -> info.retention().policy().isEmpty())
         .map(_ ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
                 Subject.volumeAt(record.volume(), archive),
                 "the retention policy for %s does not cover the copy on %s, so old points are never removed from that copy"
                     .formatted(record.volume(), archive),
-                Remedy.byHand(
+                Remedy.manual(
                         "remove the policy and add it again, or set a separate policy for"
                             + " this copy",
-                        new Step.Run(
+                        new RemedyStep.StartWorkflow(
                             new SetRetentionWorkflow.Input(record.volume(), archive, shared.get())))
-                    .losing("the points on %s that the policy does not keep".formatted(archive))));
+                    .withLoss(
+                        "the points on %s that the policy does not keep".formatted(archive))));
   }
 
-  private Problem together(Placement.Together found) {
+  private Problem colocationProblem(PlacementPolicy.ColocationWarning found) {
     String volume = record.volume();
     return new Problem(
         Kind.COPIES_NOT_SPREAD,
         Subject.volume(volume),
-        found.words(),
-        Remedy.harmless(
-            Way.REPLICATE,
-            new Step.Run(
+        found.description(),
+        Remedy.lossless(
+            RemedyKind.REPLICATE,
+            new RemedyStep.StartWorkflow(
                 found.continuous()
-                    ? new SynchronizeWorkflow.Input(volume, found.better(), null, null)
-                    : new ReplicateWorkflow.Input(volume, found.better(), null, null, null))));
+                    ? new SynchronizeWorkflow.Input(volume, found.betterArchive(), null, null)
+                    : new ReplicateWorkflow.Input(
+                        volume, found.betterArchive(), null, null, null))));
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -19,60 +19,68 @@ import java.util.Set;
 import java.util.TreeSet;
 
 final class AddVolumePlanner {
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
-  AddVolumePlanner(ServerCalls calls) {
+  AddVolumePlanner(ActivityRpcClient calls) {
     this.calls = calls;
-    this.asked = new ServersAsked(calls);
+    this.queries = new ServerQueries(calls);
   }
 
   AddVolumePlan plan(Plan.Head head, AddVolumeWorkflow.Input input, String run)
-      throws RefusedException {
-    AddVolumePlan.Wanted wanted = input.wanted();
+      throws BackstayException {
+    AddVolumePlan.Request request = input.toRequest();
     CatalogView view = calls.catalog();
     Set<String> unreachable =
-        AddVolumePlan.choosesArchives(view, wanted) ? asked.away(view, input.volume()) : Set.of();
-    AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted, unreachable);
-    AddVolumePlan.Found found = found(wanted, parties.storage().name());
-    Optional<ProtectionRecord> existing = Optional.ofNullable(view.volumes().get(input.volume()));
-    Map<String, Optional<Reply.VolumeFacts>> answers =
-        asked.answers(input.volume(), parties.archives().stream().map(ServerRecord::name).toList());
-    if (existing.isEmpty()) AddVolumePlan.requireThere(parties, answers.keySet());
-    Set<String> knowing = new TreeSet<>();
+        AddVolumePlan.choosesArchives(view, request)
+            ? queries.unreachableArchives(view, input.volume())
+            : Set.of();
+    AddVolumePlan.ServerAssignment serverAssignment =
+        AddVolumePlan.servers(view, request, unreachable);
+    AddVolumePlan.InspectedPaths inspectedPaths =
+        inspectPaths(request, serverAssignment.storage().name());
+    Optional<VolumeRecord> existing = Optional.ofNullable(view.volumes().get(input.volume()));
+    Map<String, Optional<Reply.VolumeInfo>> replies =
+        queries.volumeInfoIfReachable(
+            input.volume(), serverAssignment.archives().stream().map(ServerRecord::name).toList());
+    if (existing.isEmpty()) AddVolumePlan.requireReachable(serverAssignment, replies.keySet());
+    Set<String> serversWithVolume = new TreeSet<>();
     if (existing.isPresent()) {
-      knowing.addAll(asked.facts(input.volume(), List.of(parties.storage().name())).keySet());
-      answers.forEach((server, facts) -> {
-        if (facts.isPresent()) knowing.add(server);
+      serversWithVolume.addAll(
+          queries.volumeInfo(input.volume(), List.of(serverAssignment.storage().name())).keySet());
+      replies.forEach((server, info) -> {
+        if (info.isPresent()) serversWithVolume.add(server);
       });
       // If a finished run is reset, it receives its previous result again (rule K3).
-      knowing.removeIf(server -> tookFor(run, server, input.volume()));
+      serversWithVolume.removeIf(server -> wasAddedByRun(run, server, input.volume()));
       // An unreachable archive gets the volume later, once the diagnosis finds the copy missing.
-      for (ServerRecord archive : parties.archives())
-        if (!answers.containsKey(archive.name())) knowing.add(archive.name());
+      for (ServerRecord archive : serverAssignment.archives())
+        if (!replies.containsKey(archive.name())) serversWithVolume.add(archive.name());
     }
-    return AddVolumePlan.choose(head, wanted, parties, found, existing, knowing);
+    return AddVolumePlan.choose(
+        head, request, serverAssignment, inspectedPaths, existing, serversWithVolume);
   }
 
-  private AddVolumePlan.Found found(AddVolumePlan.Wanted wanted, String storage) {
-    if (wanted.log().isEmpty())
-      return AddVolumePlan.Found.of(
-          device(storage, wanted.device().orElseThrow()), Optional.empty());
-    Reply.OwnPlace own =
-        calls.ask(storage, new Command.FindOwnPlace(wanted.volume()), Reply.OwnPlace.class);
-    DeviceFacts log = device(storage, wanted.log().get().path().orElse(own.log())).facts();
-    return AddVolumePlan.Found.of(
-        device(storage, wanted.device().orElse(own.data())), Optional.of(log));
+  private AddVolumePlan.InspectedPaths inspectPaths(AddVolumePlan.Request request, String storage) {
+    if (request.log().isEmpty())
+      return AddVolumePlan.InspectedPaths.of(
+          device(storage, request.device().orElseThrow()), Optional.empty());
+    Reply.DefaultPaths own =
+        calls.call(
+            storage, new Command.FindDefaultPaths(request.volume()), Reply.DefaultPaths.class);
+    DeviceInfo log = device(storage, request.log().get().path().orElse(own.log())).info();
+    return AddVolumePlan.InspectedPaths.of(
+        device(storage, request.device().orElse(own.data())), Optional.of(log));
   }
 
   private Reply.DeviceFound device(String storage, String path) {
-    return asked.device(storage, path, Optional.empty());
+    return queries.inspectDevice(storage, path, Optional.empty());
   }
 
   /** Whether this run already added the volume to the server; a retry must get the same result. */
-  private boolean tookFor(String run, String server, String volume) {
-    String operation = run + "/" + AddVolumeWorkflow.Input.step(server);
-    return calls.asked(server, new Command.Watch(operation, volume))
+  private boolean wasAddedByRun(String run, String server, String volume) {
+    String operation = run + "/" + AddVolumeWorkflow.Input.stepName(server);
+    return calls.callRaw(server, new Command.WatchOperation(operation, volume))
             instanceof Reply.Operation known
         && known.report().state() == OperationReport.State.DONE;
   }

@@ -1,10 +1,10 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.backup.BackupPlanActivities;
@@ -17,7 +17,7 @@ import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotPlan;
 import io.backstay.workflow.backup.SnapshotWorkflow;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.volume.ResizePlan;
 import java.util.List;
 import java.util.Optional;
@@ -25,13 +25,13 @@ import java.util.Optional;
 /** Queries the servers to choose the servers that take part in a backup or snapshot. */
 public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
   public BackupPlanActivitiesImpl(PlanContext context) {
     this.context = context;
     this.calls = context.calls();
-    this.asked = new ServersAsked(context.calls());
+    this.queries = new ServerQueries(context.calls());
   }
 
   @Override
@@ -46,42 +46,44 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
 
   @Override
   public SnapshotPlan planSnapshot(SnapshotWorkflow.Input input) {
-    ProtectionRecord record = context.active(input.volume());
-    return chosen(() -> SnapshotPlan.choose(context.head(), record));
+    VolumeRecord record = context.requireActiveVolume(input.volume());
+    return decide(() -> SnapshotPlan.choose(context.head(), record));
   }
 
   @Override
   public CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input) {
-    List<ProtectionRecord> records = input.names().stream().map(context::active).toList();
-    return chosen(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
+    List<VolumeRecord> records = input.names().stream().map(context::requireActiveVolume).toList();
+    return decide(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
   }
 
   @Override
   public GapState checkGap(CloseGapWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    VolumeRecord record = calls.lookUpVolume(input.volume());
     return calls
-        .ask(record.storage(), new Command.ListVolumes(input.volume()), Reply.Volumes.class)
+        .call(record.storage(), new Command.ListVolumes(input.volume()), Reply.Volumes.class)
         .find(input.volume())
-        .filter(facts -> CloseGapWorkflow.Input.of(record, facts).equals(Optional.of(input)))
-        .map(facts -> facts.running().isEmpty() ? GapState.OPEN : GapState.BUSY)
+        .filter(info -> CloseGapWorkflow.Input.of(record, info).equals(Optional.of(input)))
+        .map(info -> info.running().isEmpty() ? GapState.OPEN : GapState.BUSY)
         .orElse(GapState.CLOSED);
   }
 
   private FullBackupPlan backup(String volume, String archive, String rateLimit) {
-    ProtectionRecord record = context.active(volume);
-    long rate = Rate.bytesPerSecond(rateLimit);
+    VolumeRecord record = context.requireActiveVolume(volume);
+    long rate = RateParser.parse(rateLimit);
     FullBackupPlan plan =
-        chosen(() ->
+        decide(() ->
             FullBackupPlan.choose(
                 context.head(), calls.catalog(), record, Optional.ofNullable(archive), rate));
-    return plan.after(growth(record, plan.archive()));
+    return plan.withGrowth(growth(record, plan.archive()));
   }
 
-  private Optional<ResizePlan> growth(ProtectionRecord record, String archive) {
-    if (record.kind() != VolumeKind.PLAIN || !record.source().mayGrow()) return Optional.empty();
+  private Optional<ResizePlan> growth(VolumeRecord record, String archive) {
+    if (record.kind() != VolumeKind.PLAIN || !record.source().canAutoGrow())
+      return Optional.empty();
     List<String> servers = List.of(archive, record.storage());
-    Reply.DeviceFound source = asked.device(record.storage(), record.device(), Optional.empty());
-    return ResizePlan.following(
-        context.head(), record, servers, source, asked.facts(record.volume(), servers));
+    Reply.DeviceFound source =
+        queries.inspectDevice(record.storage(), record.device(), Optional.empty());
+    return ResizePlan.forGrownSource(
+        context.head(), record, servers, source, queries.volumeInfo(record.volume(), servers));
   }
 }

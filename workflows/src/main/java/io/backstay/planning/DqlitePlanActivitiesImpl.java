@@ -1,16 +1,16 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.workflow.dqlite.DqlitePlanActivities;
-import io.backstay.workflow.dqlite.RaftPlan;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.dqlite.DqliteRecoveryPlan;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
 
 /** Queries the servers to choose the servers that recover a dqlite cluster. */
 public final class DqlitePlanActivitiesImpl implements DqlitePlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public DqlitePlanActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -18,8 +18,9 @@ public final class DqlitePlanActivitiesImpl implements DqlitePlanActivities {
   }
 
   @Override
-  public RaftPlan planRecoverRaft(RecoverRaftWorkflow.Input input) {
-    return chosen(
-        () -> RaftPlan.choose(context.head(), calls.catalog(), input.cluster(), input.wanted()));
+  public DqliteRecoveryPlan planRecoverDqlite(RecoverDqliteWorkflow.Input input) {
+    return decide(() ->
+        DqliteRecoveryPlan.choose(
+            context.head(), calls.catalog(), input.cluster(), input.nodeSpecs()));
   }
 }

@@ -1,16 +1,16 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.placement.DrainPlan;
-import io.backstay.workflow.placement.DrainTargets;
+import io.backstay.workflow.placement.DrainTargetSelector;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
@@ -22,36 +22,39 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Collects facts for {@link DrainTargets} and {@link DrainPlan} from the servers that are up. */
+/**
+ * Collects facts for {@link DrainTargetSelector} and {@link DrainPlan} from the servers that are
+ * up.
+ */
 final class DrainPlanner {
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
-  DrainPlanner(ServerCalls calls) {
+  DrainPlanner(ActivityRpcClient calls) {
     this.calls = calls;
-    this.asked = new ServersAsked(calls);
+    this.queries = new ServerQueries(calls);
   }
 
-  ForEachPlan drain(Plan.Head head, DrainWorkflow.Input input) throws RefusedException {
+  ForEachPlan planDrain(Plan.Head head, DrainWorkflow.Input input) throws BackstayException {
     CatalogView view = calls.catalog();
-    Set<String> answering = new HashSet<>();
+    Set<String> reachable = new HashSet<>();
     Set<String> stale = new HashSet<>();
-    Set<Role> having = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+    Set<Role> serversWithVolume = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     List<String> servers =
         view.servers().stream()
-            .filter(server -> having.contains(server.role()))
+            .filter(server -> serversWithVolume.contains(server.role()))
             .map(ServerRecord::name)
             .toList();
-    asked
-        .volumes(servers)
-        .forEach((server, answer) -> {
-          answering.add(server);
+    queries
+        .listVolumes(servers)
+        .forEach((server, reply) -> {
+          reachable.add(server);
           if (view.server(server).orElseThrow().role() == Role.STORAGE)
-            stale.addAll(stale(view, answer));
+            stale.addAll(stale(view, reply));
         });
     Optional<String> to = Optional.ofNullable(input.to());
-    List<ForEachPlan.Each> runs = new ArrayList<>();
-    DrainTargets.choose(view, input.server(), to, answering, stale)
+    List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
+    DrainTargetSelector.choose(view, input.server(), to, reachable, stale)
         .forEach((volume, target) -> {
           var each =
               new DrainVolumeWorkflow.Input(
@@ -60,7 +63,7 @@ final class DrainPlanner {
           fields.put("server", input.server());
           target.ifPresent(one -> fields.put("to", one));
           fields.put("acceptGap", input.acceptGap());
-          runs.add(new ForEachPlan.Each(volume, each.workflowId(), each.summary(), fields));
+          runs.add(new ForEachPlan.ChildSpec(volume, each.workflowId(), each.summary(), fields));
         });
     return new ForEachPlan(head, input.volume(), DrainVolumeWorkflow.TYPE, runs, null);
   }
@@ -69,19 +72,21 @@ final class DrainPlanner {
   private static List<String> stale(CatalogView view, Reply.Volumes volumes) {
     return volumes.volumes().stream()
         .filter(one -> {
-          ProtectionRecord record = view.volumes().get(one.volume());
+          VolumeRecord record = view.volumes().get(one.volume());
           return record != null && one.recordVersion() < record.version();
         })
-        .map(Reply.VolumeFacts::volume)
+        .map(Reply.VolumeInfo::volume)
         .toList();
   }
 
-  DrainPlan drainVolume(Plan.Head head, DrainVolumeWorkflow.Input input) throws RefusedException {
-    ProtectionRecord record = calls.volume(input.volume());
-    Set<String> servers = new TreeSet<>(record.copies());
+  DrainPlan planDrainVolume(Plan.Head head, DrainVolumeWorkflow.Input input)
+      throws BackstayException {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    Set<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.archiveAndStorage(record.primary()));
     servers.add(input.server());
     if (input.to() != null) servers.add(input.to());
-    return DrainPlan.choose(head, record, input.wanted(), asked.answers(input.volume(), servers));
+    return DrainPlan.choose(
+        head, record, input.toRequest(), queries.volumeInfoIfReachable(input.volume(), servers));
   }
 }

@@ -1,13 +1,13 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.activity.TemporalOutage;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.TemporalOutageDetector;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.wire.BucketCommand;
-import io.backstay.wire.BucketFacts;
+import io.backstay.wire.BucketInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.PoolCommand;
@@ -29,17 +29,17 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 /** Implements {@link GroupRecoveryActivities} with requests to the servers. */
-public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diagnoser, Time time)
-    implements GroupRecoveryActivities {
+public record GroupRecoveryActivitiesImpl(
+    ActivityRpcClient calls, GroupDiagnoser diagnoser, Env env) implements GroupRecoveryActivities {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   @Override
   public GroupRecoveryPlan diagnoseGroup(RecoverGroupWorkflow.Input input) {
-    input.only().ifPresent(calls::volume); // Refuses an unknown volume.
+    input.singleVolume().ifPresent(calls::lookUpVolume); // Refuses an unknown volume.
     try {
-      return GroupRecoveryChoice.plan(
+      return GroupRecoveryPlanner.plan(
           diagnoser.diagnose().stream()
-              .filter(problem -> input.only().map(problem::concerns).orElse(true))
+              .filter(problem -> input.singleVolume().map(problem::affectsVolume).orElse(true))
               .toList());
     } catch (IOException e) {
       throw Activity.wrap(e);
@@ -55,7 +55,7 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
     Set<String> resumed = new ConcurrentSkipListSet<>();
     List<Runnable> requests = new ArrayList<>();
     for (String volume : volumes) {
-      ProtectionRecord record = view.volumes().get(volume);
+      VolumeRecord record = view.volumes().get(volume);
       // In parallel, so that an unreachable proxy costs one timeout, and not one for each volume.
       if (record != null)
         requests.add(() -> {
@@ -63,7 +63,7 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
         });
     }
     try {
-      time.forkAll("resume transfers", requests).await(Duration.ofSeconds(10));
+      env.forkAll("resume transfers", requests).await(Duration.ofSeconds(10));
       return List.copyOf(resumed);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -73,29 +73,32 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
 
   @Override
   public boolean rebuildPool(String archive) {
-    return calls.askIfThere(archive, new PoolCommand.RepairPool(), Reply.Done.class).isPresent();
+    return calls
+        .callIfReachable(archive, new PoolCommand.RepairPool(), Reply.Done.class)
+        .isPresent();
   }
 
   @Override
   public void checkBuckets(List<String> sources) {
-    Map<String, List<BucketFacts>> byArchive = buckets();
+    Map<String, List<BucketInfo>> byArchive = buckets();
     Set<String> names = new TreeSet<>();
     byArchive.values().forEach(buckets -> buckets.forEach(bucket -> names.add(bucket.name())));
     if (names.size() < 2 || Collections.disjoint(names, sources)) return;
     byArchive.forEach((archive, buckets) -> {
-      for (BucketFacts bucket : buckets)
+      for (BucketInfo bucket : buckets)
         if (bucket.check().isEmpty())
-          calls.ask(archive, new BucketCommand.CheckBucket(bucket.name(), false), Reply.Done.class);
+          calls.call(
+              archive, new BucketCommand.CheckBucket(bucket.name(), false), Reply.Done.class);
     });
     try {
       while (buckets().values().stream()
           .flatMap(List::stream)
           .anyMatch(bucket -> bucket.checking() && bucket.check().isEmpty())) {
         Activity.getExecutionContext().heartbeat(null);
-        time.sleep(POLL_INTERVAL);
+        env.sleep(POLL_INTERVAL);
       }
     } catch (ActivityCanceledException e) {
-      throw TemporalOutage.or(e, "the buckets are still being checked");
+      throw TemporalOutageDetector.classify(e, "the buckets are still being checked");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -103,13 +106,13 @@ public record GroupRecoveryActivitiesImpl(ServerCalls calls, GroupDiagnoser diag
   }
 
   /** The buckets of the reachable archives. */
-  private Map<String, List<BucketFacts>> buckets() {
+  private Map<String, List<BucketInfo>> buckets() {
     List<String> archives =
         calls.catalog().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
-    Map<String, List<BucketFacts>> buckets = new TreeMap<>();
+    Map<String, List<BucketInfo>> buckets = new TreeMap<>();
     // Only the buckets are needed, so ask about a volume that is unlikely to exist.
     calls
-        .askThoseThere(archives, new Command.ListVolumes("no-volume"), Reply.Volumes.class)
+        .callAllReachable(archives, new Command.ListVolumes("no-volume"), Reply.Volumes.class)
         .forEach((archive, reply) -> buckets.put(archive, reply.buckets()));
     return buckets;
   }

@@ -1,23 +1,23 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.DiskFacts;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.DiskInfo;
+import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.placement.NewCopiesPlan;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
-import io.backstay.workflow.placement.NewCopyChoice;
-import io.backstay.workflow.placement.NewCopyChoice.Facts;
-import io.backstay.workflow.placement.NewCopyChoice.Permission;
 import io.backstay.workflow.placement.NewCopyPlan;
+import io.backstay.workflow.placement.NewCopyPolicy;
+import io.backstay.workflow.placement.NewCopyPolicy.GroupState;
+import io.backstay.workflow.placement.NewCopyPolicy.Permission;
 import io.backstay.workflow.placement.NewCopyWorkflow;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,8 +28,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
-/** Collects the facts for {@link NewCopyChoice} from the servers that are up. */
-public record NewCopyPlanner(ServerCalls calls) {
+/** Collects the facts for {@link NewCopyPolicy} from the servers that are up. */
+public record NewCopyPlanner(ActivityRpcClient calls) {
   /** With more reasons than this, they might not fit into the run's result. */
   private static final int REASONS_MAX = 100;
 
@@ -37,89 +37,92 @@ public record NewCopyPlanner(ServerCalls calls) {
    * The storage servers, proxies and archives that answer, except archives that cannot read their
    * disks.
    */
-  public Map<String, Reply.ServerFacts> up(CatalogView view) {
+  public Map<String, Reply.ServerInfo> reachableServers(CatalogView view) {
     List<String> servers =
         view.servers().stream()
             .filter(one -> one.role().storesVolumes())
             .map(ServerRecord::name)
             .toList();
-    Map<String, Reply.ServerFacts> up =
+    Map<String, Reply.ServerInfo> up =
         new HashMap<>(
-            calls.askThoseThere(servers, new Command.Describe(), Reply.ServerFacts.class));
-    up.values().removeIf(facts -> hasPool(facts, PoolFacts.State.UNAVAILABLE));
+            calls.callAllReachable(servers, new Command.DescribeServer(), Reply.ServerInfo.class));
+    up.values().removeIf(info -> hasPool(info, PoolInfo.State.UNAVAILABLE));
     return up;
   }
 
-  private static boolean hasPool(Reply.ServerFacts facts, PoolFacts.State state) {
-    return facts.pool().filter(pool -> pool.state() == state).isPresent();
+  private static boolean hasPool(Reply.ServerInfo info, PoolInfo.State state) {
+    return info.pool().filter(pool -> pool.state() == state).isPresent();
   }
 
-  /** Asks the archives that are {@link #up} for their volumes. */
-  public Facts facts(
-      CatalogView view, Map<String, Reply.ServerFacts> up, Command.ListVolumes which) {
+  /** Asks the archives that are {@link #reachableServers} for their volumes. */
+  public GroupState collectState(
+      CatalogView view, Map<String, Reply.ServerInfo> up, Command.ListVolumes which) {
     List<String> archives =
         view.servers(Role.ARCHIVE).stream()
             .map(ServerRecord::name)
             .filter(up::containsKey)
             .toList();
-    Map<String, Map<String, Reply.VolumeFacts>> copies = new HashMap<>();
-    Map<String, DiskFacts> disks = new HashMap<>();
+    Map<String, Map<String, Reply.VolumeInfo>> copies = new HashMap<>();
+    Map<String, DiskInfo> disks = new HashMap<>();
     calls
-        .askThoseThere(archives, which, Reply.Volumes.class)
-        .forEach((archive, answer) -> {
+        .callAllReachable(archives, which, Reply.Volumes.class)
+        .forEach((archive, reply) -> {
           copies.put(archive, new HashMap<>());
-          answer.volumes().forEach(one -> copies.get(archive).put(one.volume(), one));
-          if (!hasPool(up.get(archive), PoolFacts.State.RESTORE_ONLY))
+          reply.volumes().forEach(one -> copies.get(archive).put(one.volume(), one));
+          if (!hasPool(up.get(archive), PoolInfo.State.RESTORE_ONLY))
             up.get(archive).disk().ifPresent(disk -> disks.put(archive, disk));
         });
-    return new Facts(view, up.keySet(), copies, disks, versionsAtStorage(view, up.keySet(), which));
+    return new GroupState(
+        view, up.keySet(), copies, disks, versionsAtStorage(view, up.keySet(), which));
   }
 
   /** Only the storage servers of volumes with a substitute are asked. */
   private Map<String, Long> versionsAtStorage(
       CatalogView view, Set<String> up, Command.ListVolumes which) {
-    List<ProtectionRecord> records =
+    List<VolumeRecord> records =
         view.volumes().values().stream()
             .filter(one -> which.includes(one.volume()) && !one.substitutes().isEmpty())
             .toList();
     List<String> storages =
-        records.stream().map(ProtectionRecord::storage).filter(up::contains).distinct().toList();
-    Map<String, Reply.Volumes> answers = calls.askThoseThere(storages, which, Reply.Volumes.class);
+        records.stream().map(VolumeRecord::storage).filter(up::contains).distinct().toList();
+    Map<String, Reply.Volumes> replies =
+        calls.callAllReachable(storages, which, Reply.Volumes.class);
     Map<String, Long> versions = new HashMap<>();
-    for (ProtectionRecord record : records)
-      Optional.ofNullable(answers.get(record.storage()))
-          .flatMap(answer -> ServerCalls.known(answer, record.volume()))
+    for (VolumeRecord record : records)
+      Optional.ofNullable(replies.get(record.storage()))
+          .flatMap(reply -> ActivityRpcClient.known(reply, record.volume()))
           .ifPresent(known -> versions.put(record.volume(), known.recordVersion()));
     return versions;
   }
 
-  NewCopiesPlan newCopies(Plan.Head head, NewCopiesWorkflow.Input input) {
-    if (!input.automatic()) input.volumes().forEach(calls::volume); // Refuses an unknown name.
+  NewCopiesPlan planNewCopies(Plan.Head head, NewCopiesWorkflow.Input input) {
+    if (!input.automatic())
+      input.volumes().forEach(calls::lookUpVolume); // Refuses an unknown name.
     CatalogView view = calls.catalog();
-    Facts facts = facts(view, up(view), new Command.ListVolumes());
+    GroupState groupState = collectState(view, reachableServers(view), new Command.ListVolumes());
     Predicate<String> selected =
         input.volumes().isEmpty() ? _ -> true : Set.copyOf(input.volumes())::contains;
-    List<ForEachPlan.Each> runs = new ArrayList<>();
+    List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
     Map<String, String> waiting = new TreeMap<>();
-    for (NewCopyChoice.Need need :
-        NewCopyChoice.of(facts, selected, permission(facts, input.automatic())))
-      switch (need) {
-        case NewCopyChoice.Copy copy ->
+    for (NewCopyPolicy.Decision decision :
+        NewCopyPolicy.decideAll(groupState, selected, permission(groupState, input.automatic())))
+      switch (decision) {
+        case NewCopyPolicy.MakeCopy copy ->
             runs.add(
-                each(
+                childSpec(
                     new NewCopyWorkflow.Input(
                         copy.volume(), copy.from(), copy.to(), input.automatic())));
-        case NewCopyChoice.Wait wait ->
+        case NewCopyPolicy.Deferred deferred ->
             waiting.put(
-                wait.volume(),
-                waiting.size() < REASONS_MAX ? wait.why() : "see 'backstay repair status'");
-        case NewCopyChoice.Done _ -> {}
+                deferred.volume(),
+                waiting.size() < REASONS_MAX ? deferred.message() : "see 'backstay repair status'");
+        case NewCopyPolicy.Satisfied _ -> {}
       }
     return new NewCopiesPlan(
         new ForEachPlan(head, input.volume(), NewCopyWorkflow.TYPE, runs, null), waiting);
   }
 
-  private static ForEachPlan.Each each(NewCopyWorkflow.Input input) {
+  private static ForEachPlan.ChildSpec childSpec(NewCopyWorkflow.Input input) {
     Map<String, Object> fields =
         new TreeMap<>(
             Map.of(
@@ -131,28 +134,33 @@ public record NewCopyPlanner(ServerCalls calls) {
                 input.to(),
                 "automatic",
                 input.automatic()));
-    return new ForEachPlan.Each(input.volume(), input.workflowId(), input.summary(), fields);
+    return new ForEachPlan.ChildSpec(input.volume(), input.workflowId(), input.summary(), fields);
   }
 
-  NewCopyPlan newCopy(Plan.Head head, NewCopyWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+  NewCopyPlan planNewCopy(Plan.Head head, NewCopyWorkflow.Input input) {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
     CatalogView view = calls.catalog();
-    Facts facts = facts(view, up(view), new Command.ListVolumes(input.volume()));
-    var need =
-        NewCopyChoice.recheck(
-            facts, record, input.from(), input.to(), permission(facts, input.automatic()));
+    GroupState groupState =
+        collectState(view, reachableServers(view), new Command.ListVolumes(input.volume()));
+    var decision =
+        NewCopyPolicy.recheck(
+            groupState,
+            record,
+            input.from(),
+            input.to(),
+            permission(groupState, input.automatic()));
     Command running =
         new Command.ListOperations(
-            Optional.of(input.volume()), Command.ListOperations.Which.RUNNING);
+            Optional.of(input.volume()), Command.ListOperations.Filter.RUNNING);
     List<OperationReport> atStorage =
-        facts.up().contains(record.storage())
-            ? calls.ask(record.storage(), running, Reply.Operations.class).reports()
+        groupState.up().contains(record.storage())
+            ? calls.call(record.storage(), running, Reply.Operations.class).reports()
             : List.of();
-    return NewCopyPlan.of(head, facts, record, input.to(), need, atStorage);
+    return NewCopyPlan.of(head, groupState, record, input.to(), decision, atStorage);
   }
 
   /** The worker has checked the policy's delay before it started an automatic run. */
-  private static Permission permission(Facts facts, boolean isAutomatic) {
-    return isAutomatic ? NewCopyChoice.unlessMostAreAway(facts) : Permission.GIVEN;
+  private static Permission permission(GroupState groupState, boolean isAutomatic) {
+    return isAutomatic ? NewCopyPolicy.permitIfMajorityUp(groupState) : Permission.ALWAYS;
   }
 }

@@ -1,10 +1,10 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.placement.ChangePrimaryPlan;
@@ -22,53 +22,53 @@ import java.util.Map;
 /** Queries the servers to choose which servers hold the copies of a volume. */
 public final class PlacementPlanActivitiesImpl implements PlacementPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
   public PlacementPlanActivitiesImpl(PlanContext context) {
     this.context = context;
     this.calls = context.calls();
-    this.asked = new ServersAsked(context.calls());
+    this.queries = new ServerQueries(context.calls());
   }
 
   @Override
   public ForEachPlan planDrain(DrainWorkflow.Input input) {
-    return chosen(() -> new DrainPlanner(calls).drain(context.head(), input));
+    return decide(() -> new DrainPlanner(calls).planDrain(context.head(), input));
   }
 
   @Override
   public DrainPlan planDrainVolume(DrainVolumeWorkflow.Input input) {
-    return chosen(() -> new DrainPlanner(calls).drainVolume(context.head(), input));
+    return decide(() -> new DrainPlanner(calls).planDrainVolume(context.head(), input));
   }
 
   @Override
   public NewCopiesPlan planNewCopies(NewCopiesWorkflow.Input input) {
-    return new NewCopyPlanner(calls).newCopies(context.head(), input);
+    return new NewCopyPlanner(calls).planNewCopies(context.head(), input);
   }
 
   @Override
   public NewCopyPlan planNewCopy(NewCopyWorkflow.Input input) {
-    return new NewCopyPlanner(calls).newCopy(context.head(), input);
+    return new NewCopyPlanner(calls).planNewCopy(context.head(), input);
   }
 
   @Override
   public ChangePrimaryPlan planChangePrimary(ChangePrimaryWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
-    chosen(() -> {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    decide(() -> {
       ChangePrimaryPlan.requireCopy(calls.catalog(), record, input.to());
       return record;
     });
-    Map<String, Reply.VolumeFacts> facts =
-        asked.facts(input.volume(), record.archiveAndStorage(input.to()));
+    Map<String, Reply.VolumeInfo> info =
+        queries.volumeInfo(input.volume(), record.archiveAndStorage(input.to()));
     // The storage server knows what is in the log. Other servers may be unreachable, which may be
     // the reason for this change.
     if (record.kind() == VolumeKind.PLAIN && !input.acceptGap())
-      asked
-          .answers(input.volume(), record.copiesBut(input.to()))
-          .forEach((server, answer) -> answer.ifPresent(one -> facts.put(server, one)));
+      queries
+          .volumeInfoIfReachable(input.volume(), record.allArchivesExcept(input.to()))
+          .forEach((server, reply) -> reply.ifPresent(one -> info.put(server, one)));
     ChangePrimaryPlan plan =
-        chosen(() ->
-            ChangePrimaryPlan.choose(context.head(), record, input.to(), facts, input.acceptGap()));
-    return input.failover() == null ? plan : plan.temporary(record);
+        decide(() ->
+            ChangePrimaryPlan.choose(context.head(), record, input.to(), info, input.acceptGap()));
+    return input.failover() == null ? plan : plan.asFailover(record);
   }
 }

@@ -1,14 +1,14 @@
 package io.backstay.planning;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
-import io.backstay.planning.PointLookup.IfUnreachable;
-import io.backstay.policy.ArchiveChoice;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.BackstayException;
+import io.backstay.model.VolumeRecord;
+import io.backstay.planning.PointLookup.UnreachablePolicy;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
-import io.backstay.seam.Time;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.seam.Env;
+import io.backstay.workflow.core.PointSelector;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
@@ -17,17 +17,17 @@ import java.util.function.BooleanSupplier;
  *
  * @param searchable whether the search attributes are registered now
  */
-public record PlanContext(ServerCalls calls, BooleanSupplier searchable, Time time) {
-  interface Choice<T> {
-    T make() throws RefusedException;
+public record PlanContext(ActivityRpcClient calls, BooleanSupplier searchable, Env env) {
+  interface PlanSupplier<T> {
+    T get() throws BackstayException;
   }
 
   /** Turns a refusal into a failure that Temporal does not retry. */
-  static <T> T chosen(Choice<T> choice) {
+  static <T> T decide(PlanSupplier<T> planSupplier) {
     try {
-      return choice.make();
-    } catch (RefusedException e) {
-      throw RefusalFailure.of(e.refusal());
+      return planSupplier.get();
+    } catch (BackstayException e) {
+      throw ApplicationFailures.of(e.error());
     }
   }
 
@@ -36,25 +36,26 @@ public record PlanContext(ServerCalls calls, BooleanSupplier searchable, Time ti
   }
 
   /** The record of a volume whose source the run needs. */
-  ProtectionRecord active(String volume) {
-    ProtectionRecord record = calls.volume(volume);
-    return chosen(() -> {
+  VolumeRecord requireActiveVolume(String volume) {
+    VolumeRecord record = calls.lookUpVolume(volume);
+    return decide(() -> {
       record.requireActive();
       return record;
     });
   }
 
-  BucketPlanner buckets() {
+  BucketPlanner bucketPlanner() {
     return new BucketPlanner(calls, head());
   }
 
-  PointLookup.Found found(
-      ProtectionRecord record, String named, WhichPoint which, IfUnreachable away) {
-    return new PointLookup(calls).find(record, archive(record, named), named != null, which, away);
+  PointLookup.Result findPoint(
+      VolumeRecord record, String named, PointSelector which, UnreachablePolicy unreachable) {
+    return new PointLookup(calls)
+        .find(record, chooseArchive(record, named), named != null, which, unreachable);
   }
 
-  String archive(ProtectionRecord record, String named) {
-    return chosen(
-        () -> ArchiveChoice.of(calls.catalog(), record, Optional.ofNullable(named)).name());
+  String chooseArchive(VolumeRecord record, String named) {
+    return decide(
+        () -> ArchiveSelector.select(calls.catalog(), record, Optional.ofNullable(named)).name());
   }
 }

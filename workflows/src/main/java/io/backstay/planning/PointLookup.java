@@ -1,18 +1,18 @@
 package io.backstay.planning;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointChoice;
-import io.backstay.policy.PointChoice.Wanted;
+import io.backstay.policy.PointFinder;
+import io.backstay.policy.PointFinder.Query;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import io.temporal.failure.ApplicationFailure;
 import java.util.List;
 import java.util.Map;
@@ -23,76 +23,81 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Finds a point at one of the archives of a volume. */
-record PointLookup(ServerCalls calls) {
+record PointLookup(ActivityRpcClient calls) {
   private static final Logger LOG = LoggerFactory.getLogger(PointLookup.class);
 
   /**
    * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
-   * @param away the primary archive, if it is unreachable and may have a later point
+   * @param unreachable the primary archive, if it is unreachable and may have a later point
    */
-  record Found(
-      String archive, ChosenPoint point, Optional<PointSource.Newer> newer, Optional<String> away) {
-    Found(String archive, ChosenPoint point) {
+  record Result(
+      String archive,
+      ChosenPoint point,
+      Optional<PointSource.NewerPoint> newer,
+      Optional<String> unreachable) {
+    Result(String archive, ChosenPoint point) {
       this(archive, point, Optional.empty(), Optional.empty());
     }
   }
 
   /** What to do if the primary archive is unreachable. */
-  enum IfUnreachable {
+  enum UnreachablePolicy {
     /** Use another archive's point, because no existing data will be overwritten. */
-    ANOTHER_DOES,
+    USE_ANOTHER,
     /**
      * Wait for the primary archive, which may have a newer point. Older data must not replace newer
      * data.
      */
-    IS_WAITED_FOR
+    WAIT
   }
 
   /**
    * Searches the archive {@code first}. Unless the user chose that archive, also searches the
    * others, which may have a newer point or be the only reachable ones with the point.
    */
-  Found find(
-      ProtectionRecord record,
+  Result find(
+      VolumeRecord record,
       String first,
       boolean isNamed,
-      WhichPoint which,
-      IfUnreachable away) {
+      PointSelector which,
+      UnreachablePolicy unreachable) {
     String volume = record.volume();
-    Wanted wanted = which.wanted(record);
-    if (record.copiesBut(first).isEmpty()) return new Found(first, find(first, volume, wanted));
-    Map<String, List<Point>> there = newest(volume, record.copies());
+    Query query = which.toQuery(record);
+    if (record.allArchivesExcept(first).isEmpty())
+      return new Result(first, find(first, volume, query));
+    Map<String, List<Point>> there = newest(volume, record.allArchives());
     if (which.isNewest()) {
       PointSource source = PointSource.newest(first, isNamed, there);
-      String archive = away == IfUnreachable.IS_WAITED_FOR ? source.awaited() : source.archive();
-      return new Found(
+      String archive =
+          unreachable == UnreachablePolicy.WAIT ? source.archiveForOverwrite() : source.archive();
+      return new Result(
           archive,
-          find(archive, volume, wanted),
+          find(archive, volume, query),
           source.newer(),
-          source.away().filter(it -> !it.equals(archive)));
+          source.unreachable().filter(it -> !it.equals(archive)));
     }
-    if (isNamed) return new Found(first, find(first, volume, wanted));
+    if (isNamed) return new Result(first, find(first, volume, query));
     // A gid identifies the same point at every archive.
-    boolean isReplaced = away == IfUnreachable.ANOTHER_DOES || which.gid() != null;
+    boolean isReplaced = unreachable == UnreachablePolicy.USE_ANOTHER || which.gid() != null;
     if (!there.containsKey(first) && isReplaced)
       for (String other : there.keySet())
         try {
-          return new Found(
-              other, find(other, volume, wanted), Optional.empty(), Optional.of(first));
+          return new Result(
+              other, find(other, volume, query), Optional.empty(), Optional.of(first));
         } catch (ApplicationFailure e) {
           LOG.debug("{} does not have {} of {}", other, which, volume, e);
         }
-    return atAny(there.keySet(), first, volume, wanted);
+    return findInAnyArchive(there.keySet(), first, volume, query);
   }
 
-  private Found atAny(Set<String> there, String first, String volume, Wanted wanted) {
+  private Result findInAnyArchive(Set<String> there, String first, String volume, Query query) {
     try {
-      return new Found(first, find(first, volume, wanted));
+      return new Result(first, find(first, volume, query));
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.POINT_NOT_FOUND)) throw e;
+      if (!ApplicationFailures.hasCode(e, ErrorCode.POINT_NOT_FOUND)) throw e;
       for (String other : there)
         try {
-          if (!other.equals(first)) return new Found(other, find(other, volume, wanted));
+          if (!other.equals(first)) return new Result(other, find(other, volume, query));
         } catch (ApplicationFailure alsoNot) {
           e.addSuppressed(alsoNot);
         }
@@ -104,18 +109,18 @@ record PointLookup(ServerCalls calls) {
     ListPoints few = new ListPoints(volume, 0, 1);
     Map<String, List<Point>> newest = new TreeMap<>();
     calls
-        .askThoseThere(archives, few, Reply.Points.class)
+        .callAllReachable(archives, few, Reply.Points.class)
         .forEach((archive, page) -> newest.put(archive, page.points()));
     return newest;
   }
 
   /** If there is no such point, fails with {@code point-not-found} and lists nearby points. */
-  ChosenPoint find(String archive, String volume, Wanted wanted) {
+  ChosenPoint find(String archive, String volume, Query query) {
     try {
-      return PointChoice.find(
-          volume, wanted, which -> calls.ask(archive, which, Reply.Points.class).points());
-    } catch (RefusedException e) {
-      throw RefusalFailure.of(e.refusal());
+      return PointFinder.find(
+          volume, query, which -> calls.call(archive, which, Reply.Points.class).points());
+    } catch (BackstayException e) {
+      throw ApplicationFailures.of(e.error());
     } catch (InterruptedException e) {
       throw new IllegalStateException(
           "unexpected interrupt: an activity's calls handle their own interrupts", e);

@@ -1,18 +1,18 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.PointPlan;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 
 /** Queries the servers to choose the archive and the restore point that a run uses. */
 public final class PointPlanActivitiesImpl implements PointPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public PointPlanActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -21,22 +21,22 @@ public final class PointPlanActivitiesImpl implements PointPlanActivities {
 
   @Override
   public ArchivePlan planArchive(String volume, String archive) {
-    ProtectionRecord record = calls.volume(volume);
-    if (context.buckets().isFor(archive))
-      return chosen(() -> context.buckets().archive(record, archive));
-    return new ArchivePlan(context.head(), volume, context.archive(record, archive));
+    VolumeRecord record = calls.lookUpVolume(volume);
+    if (context.bucketPlanner().isBucketName(archive))
+      return decide(() -> context.bucketPlanner().planArchive(record, archive));
+    return new ArchivePlan(context.head(), volume, context.chooseArchive(record, archive));
   }
 
   @Override
-  public PointPlan planPoint(String volume, String archive, WhichPoint which) {
-    ProtectionRecord record = calls.volume(volume);
-    if (context.buckets().isFor(archive))
-      return chosen(() -> context.buckets().point(record, archive, which));
-    String from = context.archive(record, archive);
+  public PointPlan planPoint(String volume, String archive, PointSelector which) {
+    VolumeRecord record = calls.lookUpVolume(volume);
+    if (context.bucketPlanner().isBucketName(archive))
+      return decide(() -> context.bucketPlanner().planPoint(record, archive, which));
+    String from = context.chooseArchive(record, archive);
     return PointPlan.of(
         context.head(),
         volume,
         from,
-        new PointLookup(calls).find(from, volume, which.wanted(record)));
+        new PointLookup(calls).find(from, volume, which.toQuery(record)));
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.recovery.DamagePlan;
+import io.backstay.workflow.recovery.DamageRepairPlan;
 import io.backstay.workflow.recovery.HealPlan;
 import io.backstay.workflow.recovery.HealWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -20,7 +20,7 @@ import java.util.Map;
 /** Queries the servers to choose the next step of a recovery. */
 public final class RecoveryActivitiesImpl implements RecoveryActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public RecoveryActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -29,35 +29,36 @@ public final class RecoveryActivitiesImpl implements RecoveryActivities {
 
   @Override
   public RecoveryPlan planRecover(RecoverWorkflow.Input input, boolean hasWaited) {
-    return new RecoveryPlanner(calls).next(context.head(), input.volume(), hasWaited);
+    return new RecoveryPlanner(calls).planNextStep(context.head(), input.volume(), hasWaited);
   }
 
   @Override
-  public Duration awaitRecovery(RecoverWorkflow.Input input, RecoveryPlan plan, Duration atMost) {
-    return new RecoveryWait(context.time(), () -> planRecover(input, false))
-        .whileSame(plan, atMost);
+  public Duration awaitPlanChange(
+      RecoverWorkflow.Input input, RecoveryPlan plan, Duration timeout) {
+    return new RecoveryPlanPoller(context.env(), () -> planRecover(input, false))
+        .awaitChange(plan, timeout);
   }
 
   @Override
   public HealPlan planHeal(HealWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
-    String archive = context.archive(record, input.archive());
-    return chosen(
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    String archive = context.chooseArchive(record, input.archive());
+    return decide(
         () -> HealPlan.choose(context.head(), calls.catalog(), record, archive, input.from()));
   }
 
   @Override
-  public DamagePlan examineDamage(RepairDamageWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+  public DamageRepairPlan examineDamage(RepairDamageWorkflow.Input input) {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
     Map<String, Reply.Volumes> archives =
         new HashMap<>(
-            calls.askThoseThere(
-                record.copiesBut(input.archive()),
+            calls.callAllReachable(
+                record.allArchivesExcept(input.archive()),
                 new Command.ListVolumes(input.volume()),
                 Reply.Volumes.class));
     archives.put(
         input.archive(),
-        calls.ask(input.archive(), new Command.ListVolumes(), Reply.Volumes.class));
-    return DamagePlan.choose(record, input.archive(), archives);
+        calls.call(input.archive(), new Command.ListVolumes(), Reply.Volumes.class));
+    return DamageRepairPlan.choose(record, input.archive(), archives);
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.diagnosis.Condition;
-import io.backstay.diagnosis.Evidence;
-import io.backstay.diagnosis.Site;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.diagnosis.CopyCondition;
+import io.backstay.diagnosis.RemedyContext;
 import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
@@ -16,56 +16,56 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Queries a volume's servers for the facts that {@link RecoveryChoice} needs. */
-record RecoveryPlanner(ServerCalls calls) {
+/** Queries a volume's servers for the facts that {@link RecoveryStepSelector} needs. */
+record RecoveryPlanner(ActivityRpcClient calls) {
 
-  RecoveryPlan next(Plan.Head head, String volume, boolean hasWaited) {
+  RecoveryPlan planNextStep(Plan.Head head, String volume, boolean hasWaited) {
     CatalogView view = calls.catalog();
-    ProtectionRecord record = calls.volume(volume);
-    Set<String> servers = new TreeSet<>(record.copies());
+    VolumeRecord record = calls.lookUpVolume(volume);
+    Set<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.storages());
-    servers.addAll(record.senders());
-    Map<String, Reply.Volumes> heard =
-        new HashMap<>(new ServersAsked(calls).about(volume, servers));
+    servers.addAll(record.storageAndProxies());
+    Map<String, Reply.Volumes> replies =
+        new HashMap<>(new ServerQueries(calls).queryVolume(volume, servers));
     if (view.reservations().stream().noneMatch(held -> held.volume().equals(volume)))
-      heard.computeIfPresent(record.storage(), (_, answer) -> withoutBackups(answer));
-    Evidence evidence =
-        new Evidence(
-            view.membership().first().orElseThrow().name(),
-            Condition.FINE,
+      replies.computeIfPresent(record.storage(), (_, reply) -> withoutBackups(reply));
+    VolumeEvidence evidence =
+        new VolumeEvidence(
+            view.membership().firstHostNode().orElseThrow().name(),
+            CopyCondition.HEALTHY,
             record,
-            heard,
+            replies,
             Map.of(),
             view.confirmed());
     VolumeDiagnosis diagnosis =
-        new VolumeDiagnosis(evidence.complete(calls::askIfThere), Site.UNKNOWN);
-    return new RecoveryChoice(head, diagnosis, hasWaited).plan();
+        new VolumeDiagnosis(evidence.withDeviceInfo(calls::callIfReachable), RemedyContext.UNKNOWN);
+    return new RecoveryStepSelector(head, diagnosis, hasWaited).plan();
   }
 
   /**
    * A backup without a reservation belongs to a run that Temporal has lost, such as a child of this
    * recovery (rule C1). The server would park it, so the recovery must not rely on it.
    */
-  private static Reply.Volumes withoutBackups(Reply.Volumes answer) {
+  private static Reply.Volumes withoutBackups(Reply.Volumes reply) {
     return new Reply.Volumes(
-        answer.volumes().stream().map(RecoveryPlanner::withoutBackups).toList());
+        reply.volumes().stream().map(RecoveryPlanner::withoutBackups).toList());
   }
 
-  private static Reply.VolumeFacts withoutBackups(Reply.VolumeFacts facts) {
+  private static Reply.VolumeInfo withoutBackups(Reply.VolumeInfo info) {
     Set<String> backups =
-        Set.of(OperationKind.FULL_BACKUP.word(), OperationKind.HASH_BACKUP.word());
-    return new Reply.VolumeFacts(
-        facts.volume(),
-        facts.kind(),
-        facts.sizeBytes(),
-        facts.state(),
-        facts.recordVersion(),
-        facts.epoch(),
-        facts.running().stream().filter(kind -> !backups.contains(kind)).toList(),
-        facts.troubles(),
-        facts.log(),
-        facts.spool(),
-        facts.archive(),
-        facts.attachment());
+        Set.of(OperationKind.FULL_BACKUP.externalName(), OperationKind.HASH_BACKUP.externalName());
+    return new Reply.VolumeInfo(
+        info.volume(),
+        info.kind(),
+        info.sizeBytes(),
+        info.state(),
+        info.recordVersion(),
+        info.epoch(),
+        info.running().stream().filter(kind -> !backups.contains(kind)).toList(),
+        info.problems(),
+        info.log(),
+        info.spool(),
+        info.archive(),
+        info.attachment());
   }
 }

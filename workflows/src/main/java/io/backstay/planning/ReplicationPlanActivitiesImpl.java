@@ -1,16 +1,16 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.replication.ReplicatePlan;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.ReplicationPlanActivities;
@@ -23,44 +23,45 @@ import java.util.Optional;
 /** Queries the servers to choose the source and destination of a replication. */
 public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
   public ReplicationPlanActivitiesImpl(PlanContext context) {
     this.context = context;
     this.calls = context.calls();
-    this.asked = new ServersAsked(context.calls());
+    this.queries = new ServerQueries(context.calls());
   }
 
   @Override
   public ReplicatePlan planReplicate(ReplicateWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
-    if (context.buckets().isFor(input.archive()))
-      return chosen(() -> context.buckets().fetch(record, input));
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    if (context.bucketPlanner().isBucketName(input.archive()))
+      return decide(() -> context.bucketPlanner().planFetch(record, input));
     if (input.point() != null)
-      throw RefusalFailure.of(
-          Refusal.of(
-                  RefusalCode.BAD_INPUT,
+      throw ApplicationFailures.of(
+          ErrorInfo.of(
+                  ErrorCode.BAD_INPUT,
                   "a single point can be chosen only when fetching from a bucket")
               .next("omit the point, or name the bucket with --archive"));
-    if (context.buckets().isFor(input.to()))
-      return chosen(() -> context.buckets().upload(record, input));
+    if (context.bucketPlanner().isBucketName(input.to()))
+      return decide(() -> context.bucketPlanner().planUpload(record, input));
     CatalogView view = calls.catalog();
     Optional<String> from = Optional.ofNullable(input.archive());
-    String source = context.archive(record, input.archive());
-    long rate = Rate.bytesPerSecond(input.rateLimit());
+    String source = context.chooseArchive(record, input.archive());
+    long rate = RateParser.parse(input.rateLimit());
     // Validates the name before contacting the server.
-    Optional<String> seedNode = input.seedPlace().flatMap(Place::node);
-    chosen(() -> ReplicatePlan.target(view, input.to(), seedNode));
-    Map<String, Reply.VolumeFacts> facts = asked.facts(input.volume(), List.of(source, input.to()));
-    return chosen(
-        () -> ReplicatePlan.choose(context.head(), view, record, from, input.to(), rate, facts));
+    Optional<String> seedHost = input.seedPath().flatMap(HostPath::host);
+    decide(() -> ReplicatePlan.resolveDestination(view, input.to(), seedHost));
+    Map<String, Reply.VolumeInfo> info =
+        queries.volumeInfo(input.volume(), List.of(source, input.to()));
+    return decide(
+        () -> ReplicatePlan.choose(context.head(), view, record, from, input.to(), rate, info));
   }
 
   @Override
   public SynchronizePlan planSynchronize(SynchronizeWorkflow.Input input) {
-    ProtectionRecord record = context.active(input.volume());
-    return chosen(() ->
+    VolumeRecord record = context.requireActiveVolume(input.volume());
+    return decide(() ->
         SynchronizePlan.choose(
             context.head(), calls.catalog(), record, input.archive(), input.stop()));
   }

@@ -1,15 +1,15 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RestoreInPlace;
-import io.backstay.planning.PointLookup.IfUnreachable;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.VolumeRecord;
+import io.backstay.planning.PointLookup.UnreachablePolicy;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.restore.RestorePlan;
 import io.backstay.workflow.restore.RestorePlanActivities;
 import io.backstay.workflow.restore.RestoreSourcePlan;
@@ -21,55 +21,56 @@ import java.util.Optional;
 /** Queries the servers to choose the restore point and the archive that a restore reads. */
 public final class RestorePlanActivitiesImpl implements RestorePlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
   public RestorePlanActivitiesImpl(PlanContext context) {
     this.context = context;
     this.calls = context.calls();
-    this.asked = new ServersAsked(context.calls());
+    this.queries = new ServerQueries(context.calls());
   }
 
   @Override
   public RestorePlan planRestore(RestoreWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
-    Place to = Place.parse("target", input.to());
-    long rate = Rate.bytesPerSecond(input.rateLimit());
-    PointLookup.Found found =
-        context.found(record, input.archive(), input.which(), IfUnreachable.ANOTHER_DOES);
-    return chosen(() ->
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    HostPath to = HostPath.parse("target", input.to());
+    long rate = RateParser.parse(input.rateLimit());
+    PointLookup.Result result =
+        context.findPoint(
+            record, input.archive(), input.pointSelector(), UnreachablePolicy.USE_ANOTHER);
+    return decide(() ->
         RestorePlan.choose(
                 context.head(),
                 calls.catalog(),
                 record,
-                found.archive(),
-                found.point(),
-                to.node(),
+                result.archive(),
+                result.point(),
+                to.host(),
                 to.path(),
                 rate)
-            .with(found.newer(), found.away()));
+            .withSourceWarnings(result.newer(), result.unreachable()));
   }
 
   @Override
   public RestoreSourcePlan planRestoreSource(RestoreSourceWorkflow.Input input) {
-    ProtectionRecord record = context.active(input.volume());
-    Map<String, Optional<Reply.VolumeFacts>> storages =
-        asked.answers(record.volume(), record.storages());
-    chosen(() -> {
-      RestoreInPlace.requireNoStandby(
+    VolumeRecord record = context.requireActiveVolume(input.volume());
+    Map<String, Optional<Reply.VolumeInfo>> storages =
+        queries.volumeInfoIfReachable(record.volume(), record.storages());
+    decide(() -> {
+      RestoreInPlaceRequest.requireNoStandby(
           record, standby -> storages.containsKey(standby) && storages.get(standby).isEmpty());
       return record;
     });
-    PointLookup.Found found =
-        context.found(record, input.archive(), input.which(), IfUnreachable.IS_WAITED_FOR);
+    PointLookup.Result result =
+        context.findPoint(record, input.archive(), input.pointSelector(), UnreachablePolicy.WAIT);
     CatalogView view = calls.catalog();
     return new RestoreSourcePlan(
         context.head(),
         record,
-        found.archive(),
-        view.server(found.archive()).orElseThrow().address(),
-        input.which().isNewest(),
-        found.point().point().gid(),
+        result.archive(),
+        view.server(result.archive()).orElseThrow().address(),
+        input.pointSelector().isNewest(),
+        result.point().point().gid(),
         Optional.ofNullable(view.signed().get(input.volume())));
   }
 }

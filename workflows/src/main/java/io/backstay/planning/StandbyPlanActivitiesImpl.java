@@ -1,9 +1,9 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.backup.FullBackupPlan;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
 import io.backstay.workflow.standby.StandbyPlan;
@@ -15,7 +15,7 @@ import java.util.Optional;
 /** Queries the servers to choose the changes to a volume's standby and target. */
 public final class StandbyPlanActivitiesImpl implements StandbyPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public StandbyPlanActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -24,20 +24,20 @@ public final class StandbyPlanActivitiesImpl implements StandbyPlanActivities {
 
   @Override
   public StandbyPlan planStandby(ChangeStandbyWorkflow.Input input) {
-    return chosen(() -> new StandbyPlanner(calls).standby(context.head(), input));
+    return decide(() -> new StandbyPlanner(calls).planStandby(context.head(), input));
   }
 
   @Override
   public SwitchTargetPlan planSwitchTarget(
       SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step) {
-    return chosen(() -> new StandbyPlanner(calls).switchTarget(context.head(), input, step));
+    return decide(() -> new StandbyPlanner(calls).planSwitchTarget(context.head(), input, step));
   }
 
   @Override
   public FullBackupPlan planSuccessorBackup(SwitchTargetWorkflow.Input input) {
-    ProtectionRecord now = calls.volume(input.volume());
-    ProtectionRecord record = now.storage().equals(input.to()) ? now : now.withTarget(input.to());
-    return chosen(
+    VolumeRecord now = calls.lookUpVolume(input.volume());
+    VolumeRecord record = now.storage().equals(input.to()) ? now : now.withTarget(input.to());
+    return decide(
         () -> FullBackupPlan.choose(context.head(), calls.catalog(), record, Optional.empty(), 0));
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -15,52 +15,54 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /** Collects the facts for plans that involve a volume's standby (rule R8). */
-record StandbyPlanner(ServerCalls calls) {
+record StandbyPlanner(ActivityRpcClient calls) {
 
-  StandbyPlan standby(Plan.Head head, ChangeStandbyWorkflow.Input input) throws RefusedException {
-    ProtectionRecord record = calls.volume(input.volume());
+  StandbyPlan planStandby(Plan.Head head, ChangeStandbyWorkflow.Input input)
+      throws BackstayException {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
     record.requireActive();
     String storage = input.storage();
     if (input.gone()) return StandbyPlan.remove(head, record, storage, false);
-    StandbyPlan.requireOther(calls.catalog(), record, storage);
-    Optional<Reply.VolumeFacts> there = facts(storage, record.volume());
+    StandbyPlan.requireEligibleServer(calls.catalog(), record, storage);
+    Optional<Reply.VolumeInfo> there = info(storage, record.volume());
     if (input.remove()) return StandbyPlan.remove(head, record, storage, there.isPresent());
-    StandbyPlan.requireDetached(record, storage, facts(record.storage(), record.volume()));
-    Reply.OwnPlace own =
-        calls.ask(storage, new Command.FindOwnPlace(record.volume()), Reply.OwnPlace.class);
+    StandbyPlan.requireDetached(record, storage, info(record.storage(), record.volume()));
+    Reply.DefaultPaths own =
+        calls.call(
+            storage, new Command.FindDefaultPaths(record.volume()), Reply.DefaultPaths.class);
     Reply.DeviceFound device =
-        examined(storage, Optional.ofNullable(input.device()).orElse(own.data()));
-    if (input.device() != null) StandbyPlan.requireRoom(record, storage, device.facts());
+        inspectDevice(storage, Optional.ofNullable(input.device()).orElse(own.data()));
+    if (input.device() != null) StandbyPlan.requireSpace(record, storage, device.info());
     return StandbyPlan.add(
-        head, record, storage, there.isPresent(), device, examined(storage, own.log()).facts());
+        head, record, storage, there.isPresent(), device, inspectDevice(storage, own.log()).info());
   }
 
-  private Reply.DeviceFound examined(String storage, String path) {
-    return calls.ask(
+  private Reply.DeviceFound inspectDevice(String storage, String path) {
+    return calls.call(
         storage, new Command.ExamineDevice(path, Optional.empty()), Reply.DeviceFound.class);
   }
 
-  private Optional<Reply.VolumeFacts> facts(String server, String volume) {
-    return ServerCalls.known(
-        calls.ask(server, new Command.ListVolumes(volume), Reply.Volumes.class), volume);
+  private Optional<Reply.VolumeInfo> info(String server, String volume) {
+    return ActivityRpcClient.known(
+        calls.call(server, new Command.ListVolumes(volume), Reply.Volumes.class), volume);
   }
 
-  SwitchTargetPlan switchTarget(
+  SwitchTargetPlan planSwitchTarget(
       Plan.Head head, SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step)
-      throws RefusedException {
-    ProtectionRecord record = calls.volume(input.volume());
+      throws BackstayException {
+    VolumeRecord record = calls.lookUpVolume(input.volume());
     SwitchTargetPlan.requireStandby(calls.catalog(), record, input.to());
-    Map<String, Reply.VolumeFacts> facts = new TreeMap<>();
-    if (step == SwitchTargetPlan.Step.SUCCEED) {
+    Map<String, Reply.VolumeInfo> info = new TreeMap<>();
+    if (step == SwitchTargetPlan.Step.MARK_SUCCESSOR) {
       for (String server : new String[] {input.to(), record.primary()})
-        facts(server, record.volume()).ifPresent(known -> facts.put(server, known));
+        info(server, record.volume()).ifPresent(known -> info.put(server, known));
       // The target may be unreachable; the user can choose to proceed anyway.
       calls
-          .askIfThere(
+          .callIfReachable(
               record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
-          .flatMap(volumes -> ServerCalls.known(volumes, record.volume()))
-          .ifPresent(known -> facts.put(record.storage(), known));
+          .flatMap(volumes -> ActivityRpcClient.known(volumes, record.volume()))
+          .ifPresent(known -> info.put(record.storage(), known));
     }
-    return SwitchTargetPlan.choose(head, record, input.to(), step, facts, input.acceptDifference());
+    return SwitchTargetPlan.choose(head, record, input.to(), step, info, input.acceptDifference());
   }
 }

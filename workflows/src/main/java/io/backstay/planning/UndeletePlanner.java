@@ -1,16 +1,16 @@
 package io.backstay.planning;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
+import io.backstay.wire.TrashEntry;
 import io.backstay.workflow.volume.UndeletePlan;
 import io.backstay.workflow.volume.UndeleteWorkflow;
 import java.util.List;
@@ -18,36 +18,36 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Determines which servers can recover a cleared volume. */
-record UndeletePlanner(ServerCalls calls) {
-  UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws RefusedException {
+record UndeletePlanner(ActivityRpcClient calls) {
+  UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws BackstayException {
     CatalogView view = calls.catalog();
-    ServersAsked asked = new ServersAsked(calls);
+    ServerQueries asked = new ServerQueries(calls);
     List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
-    Map<String, Reply.Volumes> answers = asked.volumes(all);
+    Map<String, Reply.Volumes> replies = asked.listVolumes(all);
     List<String> unreachable =
-        all.stream().filter(archive -> !answers.containsKey(archive)).toList();
-    Optional<ProtectionRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
-    Optional<Recoverable> newest = Recoverable.volume(Recoverable.in(answers), input.name());
-    ProtectionRecord record;
+        all.stream().filter(archive -> !replies.containsKey(archive)).toList();
+    Optional<VolumeRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
+    Optional<TrashEntry> newest = TrashEntry.volume(TrashEntry.listFrom(replies), input.name());
+    VolumeRecord record;
     if (newest.isPresent()) {
-      record = calls.volume(newest.get().copy()).named(input.volume());
-      if (now.filter(protectionRecord -> !protectionRecord.born().equals(record.born()))
-          .isPresent()) throw isTaken(input, newest.get());
+      record = calls.lookUpVolume(newest.get().copy()).withName(input.volume());
+      if (now.filter(volumeRecord -> !volumeRecord.createdVersion().equals(record.createdVersion()))
+          .isPresent()) throw nameTakenError(input, newest.get());
     } else {
       record =
-          now.filter(protectionRecord ->
-                  isStillReserved(view, input) || isBackInPart(asked, protectionRecord))
-              .orElseThrow(
-                  () -> unreachable.isEmpty() ? nothing(input) : unanswered(input, unreachable));
+          now.filter(volumeRecord ->
+                  isStillReserved(view, input) || isPartlyUndeleted(asked, volumeRecord))
+              .orElseThrow(() ->
+                  unreachable.isEmpty() ? notFound(input) : unreachableError(input, unreachable));
     }
     long epoch =
-        answers.values().stream()
+        replies.values().stream()
             .flatMap(volumes -> volumes.find(input.volume()).stream())
-            .mapToLong(Reply.VolumeFacts::epoch)
+            .mapToLong(Reply.VolumeInfo::epoch)
             .max()
             .orElse(0);
-    List<String> archives = record.copies().stream().filter(answers::containsKey).toList();
-    if (archives.isEmpty() && !unreachable.isEmpty()) throw unanswered(input, unreachable);
+    List<String> archives = record.allArchives().stream().filter(replies::containsKey).toList();
+    if (archives.isEmpty() && !unreachable.isEmpty()) throw unreachableError(input, unreachable);
     return new UndeletePlan(head, record, epoch, archives);
   }
 
@@ -58,17 +58,19 @@ record UndeletePlanner(ServerCalls calls) {
   }
 
   /** Whether an earlier run was interrupted before it reached the storage server. */
-  private static boolean isBackInPart(ServersAsked asked, ProtectionRecord record) {
+  private static boolean isPartlyUndeleted(ServerQueries asked, VolumeRecord record) {
     if (record.retired().isPresent()) return false;
-    Optional<Reply.VolumeFacts> there =
-        asked.answers(record.volume(), List.of(record.storage())).get(record.storage());
+    Optional<Reply.VolumeInfo> there =
+        asked
+            .volumeInfoIfReachable(record.volume(), List.of(record.storage()))
+            .get(record.storage());
     return there != null && there.isEmpty();
   }
 
-  private static RefusedException nothing(UndeleteWorkflow.Input input) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.UNKNOWN_VOLUME, "no archive can undelete '%s'".formatted(input.name()))
+  private static BackstayException notFound(UndeleteWorkflow.Input input) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_VOLUME, "no archive can undelete '%s'".formatted(input.name()))
             .attempted(input.summary())
             .found(
                 "the volume was never cleared, was cleared more than 7 days ago, or was"
@@ -77,20 +79,21 @@ record UndeletePlanner(ServerCalls calls) {
   }
 
   /** The run waits, because the volume may be on one of these archives (rule K4). */
-  private static RefusedException unanswered(
+  private static BackstayException unreachableError(
       UndeleteWorkflow.Input input, List<String> unreachable) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.UNREACHABLE,
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNREACHABLE,
                 "no answer from %s, which may have '%s'"
                     .formatted(String.join(", ", unreachable), input.name()))
             .attempted(input.summary())
             .next("Backstay will retry until the server is back"));
   }
 
-  private static RefusedException isTaken(UndeleteWorkflow.Input input, Recoverable cleared) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.ALREADY_EXISTS, "another volume now has this name")
+  private static BackstayException nameTakenError(
+      UndeleteWorkflow.Input input, TrashEntry cleared) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "another volume now has this name")
             .attempted(input.summary())
             .found("%s was cleared at %s".formatted(cleared.copy(), cleared.deleted()))
             .next(

@@ -1,8 +1,8 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.verification.ScrubPlan;
@@ -15,7 +15,7 @@ import java.util.Set;
 /** Queries the servers to choose the copies that a full verification reads. */
 public final class VerificationPlanActivitiesImpl implements VerificationPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public VerificationPlanActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -26,14 +26,15 @@ public final class VerificationPlanActivitiesImpl implements VerificationPlanAct
   public ScrubPlan planScrub(VerifyAllWorkflow.Input input) {
     Optional<String> archive = Optional.ofNullable(input.archive());
     ScrubPlan plan =
-        chosen(() -> ScrubPlan.choose(context.head(), calls.catalog(), input.volume(), archive));
+        decide(() -> ScrubPlan.choose(context.head(), calls.catalog(), input.volume(), archive));
     Set<String> pools = new HashSet<>();
     if (input.coversAll())
       calls
-          .askThoseThere(plan.archives(), new Command.Describe(), Reply.ServerFacts.class)
-          .forEach((name, facts) -> facts.pool().ifPresent(_ -> pools.add(name)));
+          .callAllReachable(plan.archives(), new Command.DescribeServer(), Reply.ServerInfo.class)
+          .forEach((name, info) -> info.pool().ifPresent(_ -> pools.add(name)));
     var which =
         input.coversAll() ? new Command.ListVolumes() : new Command.ListVolumes(input.volume());
-    return plan.weighed(calls.askThoseThere(plan.archives(), which, Reply.Volumes.class), pools);
+    return plan.withSizes(
+        calls.callAllReachable(plan.archives(), which, Reply.Volumes.class), pools);
   }
 }

@@ -1,15 +1,15 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.workflow.vm.MachinePlan;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.workflow.vm.VmPlanActivities;
+import io.backstay.workflow.vm.VmRestorePlan;
 
 /** Queries the servers to choose the host on which a virtual machine is restored. */
 public final class VmPlanActivitiesImpl implements VmPlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
+  private final ActivityRpcClient calls;
 
   public VmPlanActivitiesImpl(PlanContext context) {
     this.context = context;
@@ -17,7 +17,7 @@ public final class VmPlanActivitiesImpl implements VmPlanActivities {
   }
 
   @Override
-  public MachinePlan planMachine(String volume, String storage) {
-    return chosen(() -> MachinePlan.choose(context.head(), calls.catalog(), volume, storage));
+  public VmRestorePlan planVm(String volume, String storage) {
+    return decide(() -> VmRestorePlan.choose(context.head(), calls.catalog(), volume, storage));
   }
 }

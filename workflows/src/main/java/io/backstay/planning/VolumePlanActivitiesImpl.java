@@ -1,18 +1,18 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.chosen;
+import static io.backstay.planning.PlanContext.decide;
 
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumePlan;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.ClearVolumePlan;
@@ -39,94 +39,100 @@ import java.util.stream.Stream;
  */
 public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
   private final PlanContext context;
-  private final ServerCalls calls;
-  private final ServersAsked asked;
+  private final ActivityRpcClient calls;
+  private final ServerQueries queries;
 
   public VolumePlanActivitiesImpl(PlanContext context) {
     this.context = context;
     this.calls = context.calls();
-    this.asked = new ServersAsked(context.calls());
+    this.queries = new ServerQueries(context.calls());
   }
 
   @Override
   public AddVolumePlan planAddVolume(AddVolumeWorkflow.Input input, String run) {
-    return chosen(() -> new AddVolumePlanner(calls).plan(context.head(), input, run));
+    return decide(() -> new AddVolumePlanner(calls).plan(context.head(), input, run));
   }
 
   @Override
   public ClearVolumePlan planClearVolume(ClearVolumeWorkflow.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
-    TreeSet<String> servers = new TreeSet<>(record.copies());
+    VolumeRecord record = calls.lookUpVolume(input.volume());
+    TreeSet<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.storages().stream().limit(1).toList());
-    Set<String> knowing = new HashSet<>(asked.facts(input.volume(), List.copyOf(servers)).keySet());
+    Set<String> serversWithVolume =
+        new HashSet<>(queries.volumeInfo(input.volume(), List.copyOf(servers)).keySet());
     if (input.keepPoints() != null)
-      return chosen(
-          () -> ClearVolumePlan.retire(context.head(), record, knowing, context.time().now()));
-    calls.catalog().servers(Role.PROXY).forEach(proxy -> knowing.add(proxy.name()));
-    List<String> left = asked.left(calls.catalog(), record);
-    return chosen(() -> ClearVolumePlan.choose(context.head(), record, knowing, left));
+      return decide(() ->
+          ClearVolumePlan.retire(context.head(), record, serversWithVolume, context.env().now()));
+    calls.catalog().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
+    List<String> left = queries.formerArchives(calls.catalog(), record);
+    return decide(() -> ClearVolumePlan.choose(context.head(), record, serversWithVolume, left));
   }
 
   @Override
   public UndeletePlan planUndelete(UndeleteWorkflow.Input input) {
-    return chosen(() -> new UndeletePlanner(calls).plan(context.head(), input));
+    return decide(() -> new UndeletePlanner(calls).plan(context.head(), input));
   }
 
   @Override
   public ResizePlan planResize(ResizeWorkflow.Input input) {
-    ProtectionRecord record = context.active(input.volume());
-    List<String> servers = new ArrayList<>(record.copies());
+    VolumeRecord record = context.requireActiveVolume(input.volume());
+    List<String> servers = new ArrayList<>(record.allArchives());
     servers.addAll(record.storages());
-    ResizePlan.Found found =
-        new ResizePlan.Found(givenDevice(record), asked.facts(record.volume(), servers));
-    return chosen(() -> ResizePlan.choose(context.head(), record, input.sizeBytes(), found));
+    ResizePlan.CurrentState currentState =
+        new ResizePlan.CurrentState(
+            givenDevice(record), queries.volumeInfo(record.volume(), servers));
+    return decide(() -> ResizePlan.choose(context.head(), record, input.sizeBytes(), currentState));
   }
 
   @Override
   public SetVolumePlan planSetVolume(SetVolumeWorkflow.Input input) {
-    ProtectionRecord record = context.active(input.volume());
+    VolumeRecord record = context.requireActiveVolume(input.volume());
     if (input.device() != null)
-      return chosen(() -> setDevice(record, Place.parse("device", input.device())));
+      return decide(() -> setDevice(record, HostPath.parse("device", input.device())));
     String storage = record.storage();
-    Optional<Reply.VolumeFacts> source =
-        Optional.ofNullable(asked.facts(record.volume(), List.of(storage)).get(storage));
-    return chosen(() ->
-        SetVolumePlan.choose(context.head(), calls.catalog(), record, input.wanted(), source));
+    Optional<Reply.VolumeInfo> source =
+        Optional.ofNullable(queries.volumeInfo(record.volume(), List.of(storage)).get(storage));
+    return decide(() ->
+        SetVolumePlan.choose(context.head(), calls.catalog(), record, input.toUpdate(), source));
   }
 
-  private SetVolumePlan setDevice(ProtectionRecord record, Place place) throws RefusedException {
+  private SetVolumePlan setDevice(VolumeRecord record, HostPath hostPath) throws BackstayException {
     CatalogView view = calls.catalog();
     String volume = record.volume();
-    String storage = SetVolumePlan.storageAt(view, record, place.node());
-    Map<String, Reply.VolumeFacts> facts = new TreeMap<>(asked.facts(volume, List.of(storage)));
+    String storage = SetVolumePlan.storageOnHost(view, record, hostPath.host());
+    Map<String, Reply.VolumeInfo> info =
+        new TreeMap<>(queries.volumeInfo(volume, List.of(storage)));
     if (record.kind() == VolumeKind.PLAIN
-        && (facts.isEmpty() || !storage.equals(record.storage()))) {
+        && (info.isEmpty() || !storage.equals(record.storage()))) {
       List<String> others =
           Stream.concat(
-                  record.copies().stream(),
+                  record.allArchives().stream(),
                   view.servers(Role.STORAGE).stream().map(ServerRecord::name))
               .toList();
-      asked
-          .answers(volume, others)
-          .forEach((server, answer) -> answer.ifPresent(known -> facts.put(server, known)));
+      queries
+          .volumeInfoIfReachable(volume, others)
+          .forEach((server, reply) -> reply.ifPresent(known -> info.put(server, known)));
     }
-    Reply.DeviceFound found = asked.device(storage, place.path(), Optional.of(volume));
+    Reply.DeviceFound found = queries.inspectDevice(storage, hostPath.path(), Optional.of(volume));
     return SetVolumePlan.chooseDevice(
         context.head(),
         record,
         storage,
         found,
-        facts,
-        SetVolumePlan.newPrimary(view, record, storage, facts));
+        info,
+        SetVolumePlan.newPrimary(view, record, storage, info));
   }
 
-  private Optional<DeviceFacts> givenDevice(ProtectionRecord record) {
+  private Optional<DeviceInfo> givenDevice(VolumeRecord record) {
     if (record.kind() == VolumeKind.LOGGED) {
-      Reply.OwnPlace own =
-          calls.ask(
-              record.storage(), new Command.FindOwnPlace(record.volume()), Reply.OwnPlace.class);
+      Reply.DefaultPaths own =
+          calls.call(
+              record.storage(),
+              new Command.FindDefaultPaths(record.volume()),
+              Reply.DefaultPaths.class);
       if (own.data().equals(record.device())) return Optional.empty();
     }
-    return Optional.of(asked.device(record.storage(), record.device(), Optional.empty()).facts());
+    return Optional.of(
+        queries.inspectDevice(record.storage(), record.device(), Optional.empty()).info());
   }
 }

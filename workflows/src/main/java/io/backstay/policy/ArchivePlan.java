@@ -19,7 +19,7 @@ public record ArchivePlan(
   }
 
   /** The copy that the user named: the bucket, or else the archive. */
-  public String copy() {
+  public String copyName() {
     return bucket.orElse(archive);
   }
 
@@ -29,7 +29,7 @@ public record ArchivePlan(
   }
 
   @Override
-  public String words() {
-    return "%s at %s".formatted(volume, copy());
+  public String description() {
+    return "%s at %s".formatted(volume, copyName());
   }
 }

@@ -19,28 +19,28 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     Objects.requireNonNull(gap, "gap");
   }
 
-  static ChosenPoint exactly(Point point) {
+  static ChosenPoint exact(Point point) {
     return new ChosenPoint(point, Optional.empty());
   }
 
   /** Text like "gid 7 at 2026-11-21T08:00:00Z", plus the gap to the requested time. */
-  public String words() {
-    return "gid %d at %s%s".formatted(point.gid(), point.time(), words(gap));
+  public String description() {
+    return "gid %d at %s%s".formatted(point.gid(), point.time(), description(gap));
   }
 
-  public static String words(Optional<Gap> gap) {
-    return gap.map(missing -> ", " + missing.words()).orElse("");
+  public static String description(Optional<Gap> gap) {
+    return gap.map(missing -> ", " + missing.description()).orElse("");
   }
 
   /** Why a point is also valid for a later requested time (rule M4). */
-  public enum Evidence {
+  public enum GapEvidence {
     /** Nothing was written between the point and the requested time. */
     NOTHING_WRITTEN,
     /** There may have been writes, but the gap is within the allowed maximum. */
     WITHIN_MAX_GAP;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
@@ -49,7 +49,7 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
    * @param asked the requested time
    * @param length how much older the point is than the requested time
    */
-  public record Gap(Instant asked, Duration length, Evidence evidence) {
+  public record Gap(Instant asked, Duration length, GapEvidence evidence) {
     public Gap {
       Objects.requireNonNull(asked, "asked");
       Objects.requireNonNull(evidence, "evidence");
@@ -62,8 +62,8 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
       return length.toNanos() / 1e9;
     }
 
-    String words() {
-      String before = "%s before %s".formatted(Plan.span(length), asked);
+    String description() {
+      String before = "%s before %s".formatted(Plan.formatDuration(length), asked);
       return switch (evidence) {
         case NOTHING_WRITTEN -> before + ", with no writes in between";
         case WITHIN_MAX_GAP -> before;

@@ -1,11 +1,11 @@
 package io.backstay.policy;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import java.util.Collection;
 import java.util.List;
@@ -26,32 +26,31 @@ public record ForEachPlan(
     Head head,
     String volume,
     String run,
-    List<Each> runs,
+    List<ChildSpec> runs,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> missing,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Each> changes,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ChildSpec> changes,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> detached)
     implements Plan {
   /**
    * @param input the run's input as JSON; null if only the volume differs from the other inputs
    * @param other workflow type, if it differs from the plan's; null otherwise
-   * @param machine a key shared by the backups of all disks of one virtual machine; null for other
-   *     runs
+   * @param vm a key shared by the backups of all disks of one virtual machine; null for other runs
    * @param servers servers that the run needs, starting with the one that does most of the work
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
-  public record Each(
+  public record ChildSpec(
       String volume,
       String workflowId,
       String summary,
       Map<String, Object> input,
       String other,
-      String machine,
+      String vm,
       List<String> servers) {
-    public Each {
+    public ChildSpec {
       servers = servers == null ? List.of() : List.copyOf(servers);
     }
 
-    public Each(String volume, String workflowId, String summary, Map<String, Object> input) {
+    public ChildSpec(String volume, String workflowId, String summary, Map<String, Object> input) {
       this(volume, workflowId, summary, input, null, null, null);
     }
   }
@@ -63,13 +62,14 @@ public record ForEachPlan(
     detached = detached == null ? List.of() : List.copyOf(detached);
   }
 
-  public ForEachPlan(Head head, String volume, String run, List<Each> runs, List<String> missing) {
+  public ForEachPlan(
+      Head head, String volume, String run, List<ChildSpec> runs, List<String> missing) {
     this(head, volume, run, runs, missing, null, null);
   }
 
-  /** The servers that this run type needs for a volume; see {@link Each#servers}. */
-  public static List<String> servers(
-      String run, Map<String, Object> with, ProtectionRecord record) {
+  /** The servers that this run type needs for a volume; see {@link ChildSpec#servers}. */
+  public static List<String> requiredServers(
+      String run, Map<String, Object> with, VolumeRecord record) {
     String archive = with.get("archive") instanceof String named ? named : record.primary();
     return switch (run) {
       case "Replicate" -> List.of(archive, String.valueOf(with.get("to")));
@@ -83,22 +83,22 @@ public record ForEachPlan(
    *
    * @param view the catalog with all names
    * @param wanted names, separated by commas; {@code *} matches any characters
-   * @throws RefusedException {@code unknown-volume} if no volume matches
+   * @throws BackstayException {@code unknown-volume} if no volume matches
    */
-  public static List<String> matching(CatalogView view, String wanted, Collection<String> names)
-      throws RefusedException {
-    Pattern pattern = Names.matching(wanted);
+  public static List<String> matchingVolumes(
+      CatalogView view, String wanted, Collection<String> names) throws BackstayException {
+    Pattern pattern = Names.selectorPattern(wanted);
     List<String> found =
         names.stream().filter(name -> pattern.matcher(name).matches()).sorted().toList();
     if (!found.isEmpty()) return found;
-    throw new RefusedException(
-        view.absent(
-            Refusal.of(RefusalCode.UNKNOWN_VOLUME, "no volume matches")
+    throw new BackstayException(
+        view.notFoundError(
+            ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "no volume matches")
                 .attempted("find " + wanted)
                 .found(
                     names.isEmpty()
                         ? "there are no volumes"
-                        : "there are " + Names.some(names.stream().sorted().toList()))));
+                        : "there are " + Names.summarize(names.stream().sorted().toList()))));
   }
 
   /**
@@ -106,9 +106,9 @@ public record ForEachPlan(
    *
    * @param failed the reasons by volume
    */
-  public Refusal refusal(Map<String, String> failed) {
-    return Refusal.of(
-            RefusalCode.PARTIAL_FAILURE,
+  public ErrorInfo batchError(Map<String, String> failed) {
+    return ErrorInfo.of(
+            ErrorCode.PARTIAL_FAILURE,
             "%d of %d failed"
                 .formatted(failed.size(), Math.max(failed.size(), runs.size() + missing.size())))
         .attempted("%s for %s".formatted(run, volume))
@@ -127,8 +127,9 @@ public record ForEachPlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "%s for %d volumes: %s"
-        .formatted(run, runs.size(), Names.some(runs.stream().map(Each::volume).toList()));
+        .formatted(
+            run, runs.size(), Names.summarize(runs.stream().map(ChildSpec::volume).toList()));
   }
 }

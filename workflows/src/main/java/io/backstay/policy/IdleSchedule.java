@@ -1,10 +1,10 @@
 package io.backstay.policy;
 
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -42,18 +42,18 @@ public record IdleSchedule(
   }
 
   /** All reasons why the schedule is idle; empty if it works for all its volumes. */
-  public static List<IdleSchedule> of(ScheduleRecord schedule, CatalogView view) {
-    return of(schedule, view, _ -> false);
+  public static List<IdleSchedule> find(ScheduleRecord schedule, CatalogView view) {
+    return find(schedule, view, _ -> false);
   }
 
   /** The archive or bucket that a schedule names; empty if it names none. */
-  public static Optional<String> copyOf(ScheduleRecord schedule) {
+  public static Optional<String> copyName(ScheduleRecord schedule) {
     String field = schedule.run().equals("Replicate") ? "to" : "archive";
     return Optional.ofNullable(schedule.with().get(field)).map(Object::toString);
   }
 
   /** Like the other {@code of}, for a group that may have buckets. */
-  public static List<IdleSchedule> of(
+  public static List<IdleSchedule> find(
       ScheduleRecord schedule, CatalogView view, Predicate<String> isBucket) {
     // An automatic schedule names no volumes. Being idle is normal if its archive has no policies.
     if (RetentionSchedules.isAutomatic(schedule.run(), schedule.with())) return List.of();
@@ -61,18 +61,19 @@ public record IdleSchedule(
     if (schedule.run().equals("Retain")
         && schedule.with().keySet().containsAll(Set.of("grant", "archive"))) return List.of();
     // A bucket can hold any volume, so only the checks that need no archive apply to it.
-    String archive = copyOf(schedule).filter(isBucket.negate()).orElse("");
+    String archive = copyName(schedule).filter(isBucket.negate()).orElse("");
     if (!archive.isEmpty()
         && view.servers(Role.ARCHIVE).stream().noneMatch(one -> one.name().equals(archive)))
       return List.of(new IdleSchedule(schedule, Reason.UNKNOWN_ARCHIVE, List.of(), archive));
-    List<ProtectionRecord> matching =
+    List<VolumeRecord> matching =
         view.volumes().values().stream()
-            .filter(record -> Names.matching(schedule.volumes()).matcher(record.volume()).matches())
+            .filter(record ->
+                Names.selectorPattern(schedule.volumes()).matcher(record.volume()).matches())
             .toList();
     List<String> missing =
         matching.isEmpty()
             ? List.of(schedule.volumes())
-            : Names.missing(schedule.volumes(), view.volumes().keySet());
+            : Names.unmatched(schedule.volumes(), view.volumes().keySet());
     List<IdleSchedule> idle = new ArrayList<>();
     if (!missing.isEmpty())
       idle.add(new IdleSchedule(schedule, Reason.NO_VOLUME_MATCHES, missing, archive));
@@ -84,25 +85,27 @@ public record IdleSchedule(
   }
 
   private static List<String> names(
-      Collection<ProtectionRecord> records, Predicate<ProtectionRecord> which) {
-    return records.stream().filter(which).map(ProtectionRecord::volume).sorted().toList();
+      Collection<VolumeRecord> records, Predicate<VolumeRecord> which) {
+    return records.stream().filter(which).map(VolumeRecord::volume).sorted().toList();
   }
 
-  private static Predicate<ProtectionRecord> isIdle(Reason reason, String run, String archive) {
+  private static Predicate<VolumeRecord> isIdle(Reason reason, String run, String archive) {
     return switch (reason) {
       case ONLY_COPY ->
-          record -> run.equals("Replicate") && record.copies().equals(List.of(archive));
+          record -> run.equals("Replicate") && record.allArchives().equals(List.of(archive));
       case NO_COPY ->
           record ->
-              READING.contains(run) && !archive.isEmpty() && !record.copies().contains(archive);
+              READING.contains(run)
+                  && !archive.isEmpty()
+                  && !record.allArchives().contains(archive);
       case NEEDS_LOG -> record -> SNAPSHOTS.contains(run) && record.kind() == VolumeKind.PLAIN;
       case NO_VOLUME_MATCHES, UNKNOWN_ARCHIVE -> _ -> false;
     };
   }
 
   /** A description of the problem. */
-  public String words() {
-    String which = Names.some(volumes);
+  public String description() {
+    String which = Names.summarize(volumes);
     return switch (reason) {
       case NO_VOLUME_MATCHES -> "no volume matches '%s'".formatted(which);
       case UNKNOWN_ARCHIVE -> "there is no archive named " + archive;

@@ -1,9 +1,9 @@
 package io.backstay.policy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OpenRun;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.time.Duration;
@@ -23,17 +23,17 @@ public interface Plan {
    * A plan that a run keeps if it is started again (rule C1), because it could not be made a second
    * time: another point may be the newest by then, or the run has removed what it planned from.
    */
-  interface Kept extends Plan {
+  interface Persistent extends Plan {
     /**
-     * @throws RefusedException {@code bad-input} if this version has no such plan
+     * @throws BackstayException {@code bad-input} if this version has no such plan
      */
-    static Kept read(OpenRun.KeptPlan kept) throws RefusedException {
+    static Persistent read(OpenRun.SavedPlan saved) throws BackstayException {
       try {
-        Class<?> type = Class.forName(kept.type(), false, Plan.class.getClassLoader());
-        return Cbor.json().readValue(kept.json(), type.asSubclass(Kept.class));
+        Class<?> type = Class.forName(saved.type(), false, Plan.class.getClassLoader());
+        return Cbor.jsonMapper().readValue(saved.json(), type.asSubclass(Persistent.class));
       } catch (IOException | ClassNotFoundException | ClassCastException e) {
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "the run's earlier plan cannot be read")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "the run's earlier plan cannot be read")
                 .found(e.toString())
                 .next("start the run again"));
       }
@@ -48,18 +48,18 @@ public interface Plan {
   String server();
 
   /** A human-readable one-line summary. */
-  String words();
+  String description();
 
   /** The refusal used when 'volume add' was interrupted before it reached the given server. */
-  static RefusedException notAdded(String server, String attempted) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the volume was not fully added")
+  static BackstayException notAddedError(String server, String attempted) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume was not fully added")
             .attempted(attempted)
             .found(server + " has no such volume")
             .next("rerun the 'backstay volume add' command, or run 'backstay volume delete'"));
   }
 
-  static String bytes(long bytes) {
+  static String formatBytes(long bytes) {
     String[] units = {"bytes", "KiB", "MiB", "GiB", "TiB"};
     double value = bytes;
     int unit = 0;
@@ -71,7 +71,7 @@ public interface Plan {
   }
 
   /** Formats a duration for --max-gap, such as "12.5s", "1h30m" or "7d". */
-  static String span(Duration duration) {
+  static String formatDuration(Duration duration) {
     boolean wholeDays = duration.equals(Duration.ofDays(duration.toDays()));
     if (wholeDays && duration.isPositive()) return duration.toDays() + "d";
     return duration
@@ -81,7 +81,7 @@ public interface Plan {
         .toLowerCase(Locale.ROOT);
   }
 
-  static String rate(long bytesPerSecondMax) {
-    return bytesPerSecondMax == 0 ? "" : ", at most %s/s".formatted(bytes(bytesPerSecondMax));
+  static String formatRateLimit(long bytesPerSecondMax) {
+    return bytesPerSecondMax == 0 ? "" : ", at most %s/s".formatted(formatBytes(bytesPerSecondMax));
   }
 }

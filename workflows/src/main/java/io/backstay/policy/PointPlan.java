@@ -19,8 +19,8 @@ public record PointPlan(
     long sizeBytes,
     Instant pointTime,
     Optional<ChosenPoint.Gap> gap,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketUse> bucket)
-    implements Plan.Kept {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketDownload> bucket)
+    implements Plan.Persistent {
   public static PointPlan of(Head head, String volume, String archive, ChosenPoint chosen) {
     Point point = chosen.point();
     return new PointPlan(
@@ -34,13 +34,13 @@ public record PointPlan(
         Optional.empty());
   }
 
-  public PointPlan in(BucketUse use) {
+  public PointPlan withBucket(BucketDownload use) {
     return new PointPlan(head, volume, archive, gid, sizeBytes, pointTime, gap, Optional.of(use));
   }
 
   /** The copy that the user named: the bucket, or else the archive. */
-  public String copy() {
-    return bucket.map(BucketUse::name).orElse(archive);
+  public String copyName() {
+    return bucket.map(BucketDownload::name).orElse(archive);
   }
 
   @Override
@@ -49,9 +49,10 @@ public record PointPlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "gid %d of %s%s, %s, on %s"
-            .formatted(gid, volume, ChosenPoint.words(gap), Plan.bytes(sizeBytes), archive)
-        + bucket.map(use -> " " + use.words()).orElse("");
+            .formatted(
+                gid, volume, ChosenPoint.description(gap), Plan.formatBytes(sizeBytes), archive)
+        + bucket.map(use -> " " + use.description()).orElse("");
   }
 }

@@ -11,13 +11,14 @@ import java.util.Optional;
  * The archive whose newest point is restored. Not all archives have the same points.
  *
  * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
- * @param away the primary archive, if it is unreachable and so may have a newer point
+ * @param unreachable the primary archive, if it is unreachable and so may have a newer point
  */
-public record PointSource(String archive, Optional<Newer> newer, Optional<String> away) {
+public record PointSource(
+    String archive, Optional<NewerPoint> newer, Optional<String> unreachable) {
   /** A newer point at another archive. */
-  public record Newer(String archive, long gid, Instant time) {
+  public record NewerPoint(String archive, long gid, Instant time) {
     /** Such as "a1 has a newer point: gid 9 at 2026-11-21T08:00:00Z". */
-    public String words() {
+    public String description() {
       return "%s has a newer point: gid %d at %s".formatted(archive, gid, time);
     }
   }
@@ -28,11 +29,11 @@ public record PointSource(String archive, Optional<Newer> newer, Optional<String
    */
   public static PointSource newest(String first, boolean isNamed, Map<String, List<Point>> points) {
     long here = newest(points.getOrDefault(first, List.of())).map(Point::gid).orElse(-1L);
-    Optional<Newer> newer =
+    Optional<NewerPoint> newer =
         points.entrySet().stream()
             .flatMap(each -> newest(each.getValue()).map(it -> newer(each.getKey(), it)).stream())
             .filter(it -> it.gid() > here)
-            .max(Comparator.comparingLong(Newer::gid).thenComparing(Newer::archive));
+            .max(Comparator.comparingLong(NewerPoint::gid).thenComparing(NewerPoint::archive));
     boolean isUnreachable = !points.containsKey(first);
     if (isNamed || newer.isEmpty())
       return new PointSource(first, newer.filter(_ -> !isUnreachable), Optional.empty());
@@ -44,17 +45,17 @@ public record PointSource(String archive, Optional<Newer> newer, Optional<String
    * The archive for a restore that replaces existing data. This is the primary archive even if it
    * is currently unreachable, because an older point must not replace newer data.
    */
-  public String awaited() {
-    return away.orElse(archive);
+  public String archiveForOverwrite() {
+    return unreachable.orElse(archive);
   }
 
   /** Such as "a0 does not answer and may have a newer point". */
-  public static String words(String away) {
-    return away + " does not answer and may have a newer point";
+  public static String unreachableWarning(String unreachable) {
+    return unreachable + " does not answer and may have a newer point";
   }
 
-  private static Newer newer(String archive, Point point) {
-    return new Newer(archive, point.gid(), point.time());
+  private static NewerPoint newer(String archive, Point point) {
+    return new NewerPoint(archive, point.gid(), point.time());
   }
 
   private static Optional<Point> newest(List<Point> points) {

@@ -1,9 +1,9 @@
 package io.backstay.policy;
 
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.ScheduleRecord.Recurrence;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.time.LocalTime;
@@ -56,49 +56,48 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
    */
   public static ScheduleRecord newAutomatic(String archive, List<ScheduleRecord> all, Instant now) {
     Set<String> taken = all.stream().map(ScheduleRecord::name).collect(Collectors.toSet());
-    String name = Names.shortened("retain-" + archive, Names.CHARACTERS_MAX);
+    String name = Names.shorten("retain-" + archive, Names.CHARACTERS_MAX);
     for (int i = 2; taken.contains(name); i++)
-      name = Names.shortened("retain-%s-%d".formatted(archive, i), Names.CHARACTERS_MAX);
+      name = Names.shorten("retain-%s-%d".formatted(archive, i), Names.CHARACTERS_MAX);
     LocalTime at = LocalTime.ofInstant(now, UTC).truncatedTo(ChronoUnit.MINUTES);
     Map<String, Object> with = Map.of(ARCHIVE, archive, AUTOMATIC, true);
-    return new ScheduleRecord(name, 0, "*", RUN, with, new When.Daily(at, UTC), false, now);
+    return new ScheduleRecord(name, 0, "*", RUN, with, new Recurrence.Daily(at, UTC), false, now);
   }
 
   /** The schedule, paused or not, that would apply a newly set policy. */
-  public Optional<ScheduleRecord> forNewPolicy(ProtectionRecord record, String archive) {
-    return chosen(record, archive).or(() -> automatic(archive));
+  public Optional<ScheduleRecord> forNewPolicy(VolumeRecord record, String archive) {
+    return operatorSchedule(record, archive).or(() -> automatic(archive));
   }
 
   /** The schedule, paused or not, that applies a copy's current policy. */
-  public Optional<ScheduleRecord> of(
-      ProtectionRecord record, String archive, Reply.RetentionFacts facts) {
-    return facts.automaticFrom().isPresent()
+  public Optional<ScheduleRecord> forCopy(
+      VolumeRecord record, String archive, Reply.RetentionInfo info) {
+    return info.automaticFrom().isPresent()
         ? forNewPolicy(record, archive)
-        : chosen(record, archive);
+        : operatorSchedule(record, archive);
   }
 
   /** The volumes that an archive's automatic schedule should process now, sorted by name. */
-  public List<String> due(
-      String archive, Collection<ProtectionRecord> records, Reply.Volumes there, Instant now) {
+  public List<String> dueVolumes(
+      String archive, Collection<VolumeRecord> records, Reply.Volumes there, Instant now) {
     Set<String> due =
         there.volumes().stream()
-            .filter(facts -> facts.newest().isPresent())
-            .filter(facts -> facts.retention().automaticFrom().filter(now::isAfter).isPresent())
-            .map(Reply.VolumeFacts::volume)
+            .filter(info -> info.newestPoint().isPresent())
+            .filter(info -> info.retention().automaticFrom().filter(now::isAfter).isPresent())
+            .map(Reply.VolumeInfo::volume)
             .collect(Collectors.toSet());
     return records.stream()
-        .filter(record -> due.contains(record.volume()) && record.copies().contains(archive))
-        .filter(record -> chosen(record, archive).isEmpty())
-        .map(ProtectionRecord::volume)
+        .filter(record -> due.contains(record.volume()) && record.allArchives().contains(archive))
+        .filter(record -> operatorSchedule(record, archive).isEmpty())
+        .map(VolumeRecord::volume)
         .sorted()
         .toList();
   }
 
-  /** Like {@link #due}, for one copy in a bucket. */
-  public boolean isDue(
-      ProtectionRecord record, String bucket, Reply.RetentionFacts facts, Instant now) {
-    return facts.automaticFrom().filter(now::isAfter).isPresent()
-        && chosen(record, bucket).isEmpty();
+  /** Like {@link #dueVolumes}, for one copy in a bucket. */
+  public boolean isDue(VolumeRecord record, String bucket, Reply.RetentionInfo info, Instant now) {
+    return info.automaticFrom().filter(now::isAfter).isPresent()
+        && operatorSchedule(record, bucket).isEmpty();
   }
 
   /**
@@ -107,7 +106,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
    * @param from the time at which the copy becomes due
    */
   public static Optional<Instant> firstRun(ScheduleRecord schedule, Instant from) {
-    if (!isAutomatic(schedule) || !(schedule.when() instanceof When.Daily daily))
+    if (!isAutomatic(schedule) || !(schedule.when() instanceof Recurrence.Daily daily))
       return Optional.empty();
     var sameDay = from.atZone(daily.zone()).with(daily.at());
     return Optional.of(
@@ -121,11 +120,11 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
   }
 
   /** A schedule that an operator added for this copy, preferably one that is not paused. */
-  private Optional<ScheduleRecord> chosen(ProtectionRecord record, String archive) {
+  private Optional<ScheduleRecord> operatorSchedule(VolumeRecord record, String archive) {
     return schedules.stream()
         .filter(one -> !isAutomatic(one))
         .filter(one -> archive.equals(one.with().getOrDefault(ARCHIVE, record.primary())))
-        .filter(one -> Names.matching(one.volumes()).matcher(record.volume()).matches())
+        .filter(one -> Names.selectorPattern(one.volumes()).matcher(record.volume()).matches())
         .min(Comparator.comparing(ScheduleRecord::paused));
   }
 }

@@ -3,15 +3,15 @@ package io.backstay.worker;
 import com.uber.m3.tally.RootScopeBuilder;
 import com.uber.m3.tally.Scope;
 import com.uber.m3.tally.ScopeCloseException;
-import io.backstay.activity.ShortActivities;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ShortActivityInterceptor;
+import io.backstay.model.BackstayException;
 import io.backstay.model.StuckRun;
 import io.backstay.planning.GroupDiagnoser;
-import io.backstay.seam.Gate;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
-import io.backstay.wire.NewCopyFacts;
-import io.backstay.wire.Servers;
+import io.backstay.seam.WakeSignal;
+import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.core.RunPayloads;
 import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -53,94 +53,102 @@ public final class BackstayWorker implements AutoCloseable {
   private static final int POLLERS = 2;
 
   /** Cancellations are delivered through heartbeats, so heartbeats must not be batched for long. */
-  private static final Duration HEARTBEAT_EVERY = Duration.ofSeconds(1);
+  private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(1);
 
   /** Long enough that a busy two-core host is not mistaken for a deadlock. */
   private static final Duration DEADLOCK_AFTER = Duration.ofSeconds(10);
 
-  private static final Duration CONNECT_AGAIN_AFTER = Duration.ofSeconds(2);
-  private static final Duration METRICS_EVERY = Duration.ofSeconds(10);
+  private static final Duration RECONNECT_DELAY = Duration.ofSeconds(2);
+  private static final Duration METRICS_INTERVAL = Duration.ofSeconds(10);
 
   /**
    * How often schedules are synchronized. Each sync recreates lost schedules and copies pauses made
    * in the web UI to the catalog.
    */
-  private static final Duration SCHEDULES_EVERY = Duration.ofMinutes(1);
+  private static final Duration SCHEDULES_INTERVAL = Duration.ofMinutes(1);
 
-  private static final Duration DRAIN_WITHIN = Duration.ofSeconds(5);
+  private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(5);
 
   /** Less than the time that {@code status} waits for a worker. */
-  private static final Duration PROBE_MAX = Duration.ofSeconds(3);
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
 
   private final WorkerSettings settings;
   private final Scope metrics;
   private final WorkflowServiceStubs temporal;
   private final WorkerFactory factory;
-  private final Time time;
+  private final Env env;
   private final GroupNamespace namespace;
-  private final SearchAttributes attributes;
-  private final Schedules schedules;
-  private final LateVolumes late;
-  private final GapBackups gaps;
-  private final SourceVerifier sources;
-  private final DamageRepairs repairs;
-  private final AutomaticCopies copies;
+  private final SearchAttributeRegistrar attributes;
+  private final ScheduleReconciler schedules;
+  private final LateVolumeGauge late;
+  private final GapBackupScheduler gaps;
+  private final SourceVerifyScheduler sources;
+  private final DamageRepairScheduler repairs;
+  private final NewCopyScheduler copies;
   private final PrimaryFailover failover;
-  private final RunKeeper keeper;
-  private final Gate closing;
+  private final RunTrackingInterceptor runTracker;
+  private final WakeSignal closing;
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
-  private volatile boolean searchable;
-  private volatile List<StuckRun> stuck = List.of();
-  private volatile Optional<String> trouble = Optional.of("not connected yet");
+  private volatile boolean isSearchable;
+  private volatile List<StuckRun> stuckRuns = List.of();
+  private volatile Optional<String> error = Optional.of("not connected yet");
 
   private BackstayWorker(
       WorkerSettings settings,
-      Servers servers,
+      ServerRpc servers,
       GroupDiagnoser diagnoser,
       MeterRegistry registry,
-      Time time) {
+      Env env) {
     this.settings = settings;
-    this.time = time;
-    this.closing = time.gate();
+    this.env = env;
+    this.closing = env.newSignal();
     this.metrics =
         new RootScopeBuilder()
             .reporter(new MicrometerClientStatsReporter(registry))
-            .reportEvery(com.uber.m3.util.Duration.ofMillis(METRICS_EVERY.toMillis()));
+            .reportEvery(com.uber.m3.util.Duration.ofMillis(METRICS_INTERVAL.toMillis()));
     this.temporal =
         WorkflowServiceStubs.newServiceStubs(
-            settings.access().stubs().setMetricsScope(metrics).build());
+            settings.access().stubOptions().setMetricsScope(metrics).build());
     this.namespace =
         new GroupNamespace(
-            temporal, settings.namespace(), settings.access().owner(settings.group()));
-    this.attributes = new SearchAttributes(temporal, settings.namespace());
+            temporal, settings.namespace(), settings.access().ownerId(settings.group()));
+    this.attributes = new SearchAttributeRegistrar(temporal, settings.namespace());
     this.schedules =
-        new Schedules(new CatalogSchedules(servers), new TemporalSchedules(namespace, time), time);
-    this.late = new LateVolumes(servers, registry, time);
-    this.sources = new SourceVerifier(servers, Runs.on(namespace, time)::start);
-    this.gaps = new GapBackups(servers, Runs.on(namespace, time));
-    this.repairs = new DamageRepairs(servers, Runs.on(namespace, time), time);
-    this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);
+        new ScheduleReconciler(
+            new CatalogScheduleStore(servers), new TemporalScheduleStore(namespace, env), env);
+    this.late = new LateVolumeGauge(servers, registry, env);
+    this.sources =
+        new SourceVerifyScheduler(servers, TemporalRunClient.forNamespace(namespace, env)::start);
+    this.gaps = new GapBackupScheduler(servers, TemporalRunClient.forNamespace(namespace, env));
+    this.repairs =
+        new DamageRepairScheduler(servers, TemporalRunClient.forNamespace(namespace, env), env);
+    this.copies =
+        new NewCopyScheduler(
+            servers, TemporalRunClient.forNamespace(namespace, env), registry, env);
     this.failover =
-        new PrimaryFailover(servers, PrimaryFailover.through(Runs.on(namespace, time)), time);
-    OpenRuns open = new OpenRuns(servers, temporal, settings.namespace(), time);
-    this.keeper = new RunKeeper(open, time);
-    this.factory = WorkerFactory.newInstance(client(), factoryOptions(time, keeper));
+        new PrimaryFailover(
+            servers,
+            PrimaryFailover.workflowsOf(TemporalRunClient.forNamespace(namespace, env)),
+            env);
+    OpenRunReconciler open = new OpenRunReconciler(servers, temporal, settings.namespace(), env);
+    this.runTracker = new RunTrackingInterceptor(open, env);
+    this.factory = WorkerFactory.newInstance(client(), factoryOptions(env, runTracker));
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
-    Registration.workflows(worker);
-    Registration.activities(
-        worker, servers, open.holders(), diagnoser, () -> searchable, registry, time);
+    WorkerRegistrar.registerWorkflows(worker);
+    WorkerRegistrar.registerActivities(
+        worker, servers, open.liveness(), diagnoser, () -> isSearchable, registry, env);
   }
 
-  /** Returns immediately; {@link #trouble} says whether the connection works. */
+  /** Returns immediately; {@link #error} says whether the connection works. */
   public static BackstayWorker start(
       WorkerSettings settings,
-      Servers servers,
+      ServerRpc servers,
       GroupDiagnoser diagnoser,
       MeterRegistry registry,
-      Time time) {
-    BackstayWorker worker = new BackstayWorker(settings, servers, diagnoser, registry, time);
-    time.fork("connect to Temporal", worker::work);
+      Env env) {
+    BackstayWorker worker = new BackstayWorker(settings, servers, diagnoser, registry, env);
+    env.fork("connect to Temporal", worker::work);
     return worker;
   }
 
@@ -155,8 +163,9 @@ public final class BackstayWorker implements AutoCloseable {
             .build());
   }
 
-  static WorkerFactoryOptions factoryOptions(Time time, WorkerInterceptor... more) {
-    Stream<WorkerInterceptor> always = Stream.of(new ShortActivities(time), new SafeSignals());
+  static WorkerFactoryOptions factoryOptions(Env env, WorkerInterceptor... more) {
+    Stream<WorkerInterceptor> always =
+        Stream.of(new ShortActivityInterceptor(env), new BadSignalInterceptor());
     return WorkerFactoryOptions.newBuilder()
         .setWorkflowCacheSize(CACHED_WORKFLOWS_MAX)
         .setUsingVirtualWorkflowThreads(true)
@@ -173,7 +182,7 @@ public final class BackstayWorker implements AutoCloseable {
             .setMaxConcurrentWorkflowTaskExecutionSize(WORKFLOW_TASKS_MAX)
             .setMaxConcurrentWorkflowTaskPollers(POLLERS)
             .setMaxConcurrentActivityTaskPollers(POLLERS)
-            .setMaxHeartbeatThrottleInterval(HEARTBEAT_EVERY)
+            .setMaxHeartbeatThrottleInterval(HEARTBEAT_INTERVAL)
             .setDefaultDeadlockDetectionTimeout(DEADLOCK_AFTER.toMillis());
     return switch (temporal) {
       case SERVER -> options.build();
@@ -184,31 +193,33 @@ public final class BackstayWorker implements AutoCloseable {
   /** Each duty is a separate task, so that one that fails does not hold up the others. */
   private void work() {
     connect();
-    tasks.add(keeper.start());
-    every(AutomaticCopies.LOOK_EVERY, "replace missing copies", copies::look);
-    every(PrimaryFailover.INTERVAL, "redirect backups from unreachable archives", failover::check);
-    every(SCHEDULES_EVERY, "synchronize the schedules", this::keepSchedules);
+    tasks.add(runTracker.start());
+    schedulePeriodic(NewCopyScheduler.POLL_INTERVAL, "replace missing copies", copies::poll);
+    schedulePeriodic(
+        PrimaryFailover.INTERVAL, "redirect backups from unreachable archives", failover::check);
+    schedulePeriodic(SCHEDULES_INTERVAL, "synchronize the schedules", this::reconcileSchedules);
     inOwnNamespace(
-        "find stuck runs", () -> stuck = new RunRows(temporal, settings.namespace(), time).stuck());
-    inOwnNamespace("find late backups", late::measure);
-    inOwnNamespace("close gaps in the backups", gaps::begin);
-    inOwnNamespace("verify converted disks", sources::begin);
-    inOwnNamespace("repair damaged points", repairs::begin);
+        "find stuck runs",
+        () -> stuckRuns = new RunLister(temporal, settings.namespace(), env).listStuck());
+    inOwnNamespace("find late backups", late::update);
+    inOwnNamespace("close gaps in the backups", gaps::startDue);
+    inOwnNamespace("verify converted disks", sources::startDue);
+    inOwnNamespace("repair damaged points", repairs::startDue);
     if (closed) tasks.forEach(PeriodicTask::stop);
   }
 
-  private void every(Duration interval, String name, PeriodicTask.Body body) {
+  private void schedulePeriodic(Duration interval, String name, PeriodicTask.Body body) {
     tasks.add(
-        new PeriodicTask(time, name, interval, body).retryingAfter(CONNECT_AGAIN_AFTER).startNow());
+        new PeriodicTask(env, name, interval, body).withRetryDelay(RECONNECT_DELAY).startNow());
   }
 
   /** The namespace may have been replaced by that of another group, which must not be changed. */
   private void inOwnNamespace(String name, PeriodicTask.Body body) {
-    every(
-        SCHEDULES_EVERY,
+    schedulePeriodic(
+        SCHEDULES_INTERVAL,
         name,
         () -> {
-          if (trouble.isEmpty()) body.run();
+          if (error.isEmpty()) body.run();
         });
   }
 
@@ -216,56 +227,58 @@ public final class BackstayWorker implements AutoCloseable {
    * Synchronizes the schedules in Temporal with the catalog, for example after Temporal lost its
    * database (rule S1).
    */
-  private void keepSchedules() throws RefusedException, IOException, InterruptedException {
-    keepNamespace();
-    if (namespace.isLeft(time.now())) schedules.withdraw();
+  private void reconcileSchedules() throws BackstayException, IOException, InterruptedException {
+    maintainNamespace();
+    if (namespace.isLeaving(env.now())) schedules.removeFromTemporal();
     else schedules.reconcile();
   }
 
   /** Creates the namespace. Never takes over a namespace that belongs to another group. */
-  private void keepNamespace() throws RefusedException {
+  private void maintainNamespace() throws BackstayException {
     try {
-      if (!namespace.requireOurs()) namespace.ensure();
+      if (!namespace.requireOwned()) namespace.ensureExists();
       // Runs cannot continue without the namespace and the search attributes that they set.
-      searchable = attributes.ensure();
-    } catch (RefusedException e) {
+      isSearchable = attributes.ensureRegistered();
+    } catch (BackstayException e) {
       factory.suspendPolling();
-      say(e.getMessage());
+      reportError(e.getMessage());
       throw e;
     }
-    if (trouble.isPresent()) factory.resumePolling();
-    trouble = Optional.empty();
+    if (error.isPresent()) factory.resumePolling();
+    error = Optional.empty();
   }
 
   private void connect() {
     while (!closed) {
       try {
-        namespace.ensure();
-        searchable = attributes.ensure();
+        namespace.ensureExists();
+        isSearchable = attributes.ensureRegistered();
         factory.start();
-        trouble = Optional.empty();
+        error = Optional.empty();
         LOG.info(
             "worker started for namespace {} on Temporal {}, task queue {}",
             settings.namespace(),
             settings.access().address(),
             settings.taskQueue());
         return;
-      } catch (RefusedException | RuntimeException e) {
-        say("Temporal at %s: %s".formatted(settings.access().address(), CallFailure.reason(e)));
+      } catch (BackstayException | RuntimeException e) {
+        reportError(
+            "Temporal at %s: %s"
+                .formatted(settings.access().address(), TemporalErrors.describe(e)));
       }
       if (pause()) return;
     }
   }
 
-  private void say(String what) {
-    if (!trouble.equals(Optional.of(what))) LOG.warn("{}; trying again", what);
-    trouble = Optional.of(what);
+  private void reportError(String what) {
+    if (!error.equals(Optional.of(what))) LOG.warn("{}; trying again", what);
+    error = Optional.of(what);
   }
 
   /** True if the worker was closed meanwhile. */
   private boolean pause() {
     try {
-      return closing.await(CONNECT_AGAIN_AFTER);
+      return closing.await(RECONNECT_DELAY);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return true;
@@ -273,16 +286,16 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** Why the worker is not polling; empty after its first poll. */
-  public Optional<String> trouble() {
-    return trouble;
+  public Optional<String> error() {
+    return error;
   }
 
   /** Probes directly, because a long poll takes minutes to detect a dead Temporal host. */
-  public boolean reachesTemporal() {
+  public boolean canReachTemporal() {
     try {
       temporal
           .blockingStub()
-          .withDeadlineAfter(PROBE_MAX.toMillis(), TimeUnit.MILLISECONDS)
+          .withDeadlineAfter(PROBE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
           .getSystemInfo(GetSystemInfoRequest.getDefaultInstance());
       return true;
     } catch (StatusRuntimeException e) {
@@ -291,28 +304,28 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** Runs that were stuck at the last check, at most a minute ago. */
-  public List<StuckRun> stuck() {
-    return stuck;
+  public List<StuckRun> stuckRuns() {
+    return stuckRuns;
   }
 
   /** The progress of new copies; empty if it is not known now. */
-  public Optional<NewCopyFacts> newCopies() {
-    return copies.facts();
+  public Optional<ReplicaRepairInfo> newCopies() {
+    return copies.progress();
   }
 
   /** Whether search attributes are set on runs; false until connected. */
-  public boolean searchable() {
-    return searchable;
+  public boolean isSearchable() {
+    return isSearchable;
   }
 
   /** Stops polling and watching. Operations on the servers keep running (rule K3). */
   @Override
   public void close() {
     closed = true;
-    closing.open();
+    closing.signal();
     tasks.forEach(PeriodicTask::stop);
     factory.shutdownNow();
-    factory.awaitTermination(DRAIN_WITHIN.toMillis(), TimeUnit.MILLISECONDS);
+    factory.awaitTermination(DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     temporal.shutdownNow();
     closeMetrics();
   }

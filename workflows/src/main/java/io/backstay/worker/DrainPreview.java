@@ -1,13 +1,13 @@
 package io.backstay.worker;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.activity.ServerCalls;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.BackstayException;
 import io.backstay.planning.PlacementPlanActivitiesImpl;
 import io.backstay.planning.PlanContext;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.seam.Time;
-import io.backstay.wire.Servers;
+import io.backstay.seam.Env;
+import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
 import io.temporal.failure.ApplicationFailure;
@@ -23,34 +23,37 @@ import org.jspecify.annotations.Nullable;
  */
 public record DrainPreview(String volume, @Nullable String step, @Nullable String problem) {
   /** Queries all servers without changing anything. */
-  public static List<DrainPreview> of(Servers servers, Time time, DrainWorkflow.Input input)
-      throws RefusedException {
+  public static List<DrainPreview> of(ServerRpc servers, Env env, DrainWorkflow.Input input)
+      throws BackstayException {
     var planner =
         new PlacementPlanActivitiesImpl(
-            new PlanContext(new ServerCalls(servers, time), () -> false, time));
+            new PlanContext(new ActivityRpcClient(servers, env), () -> false, env));
     List<DrainPreview> previews = new ArrayList<>();
     try {
-      for (ForEachPlan.Each each : planner.planDrain(input).runs())
-        previews.add(of(planner, each, input));
+      for (ForEachPlan.ChildSpec childSpec : planner.planDrain(input).runs())
+        previews.add(of(planner, childSpec, input));
     } catch (ApplicationFailure e) {
-      throw new RefusedException(RefusalFailure.refusal(e).orElseThrow(() -> e));
+      throw new BackstayException(ApplicationFailures.error(e).orElseThrow(() -> e));
     }
     return previews;
   }
 
   private static DrainPreview of(
-      PlacementPlanActivitiesImpl planner, ForEachPlan.Each each, DrainWorkflow.Input input) {
-    String to = (String) each.input().get("to");
+      PlacementPlanActivitiesImpl planner,
+      ForEachPlan.ChildSpec childSpec,
+      DrainWorkflow.Input input) {
+    String to = (String) childSpec.input().get("to");
     var created =
-        new DrainVolumeWorkflow.Input(each.volume(), input.server(), to, input.acceptGap());
+        new DrainVolumeWorkflow.Input(childSpec.volume(), input.server(), to, input.acceptGap());
     try {
-      return new DrainPreview(each.volume(), planner.planDrainVolume(created).words(), null);
+      return new DrainPreview(
+          childSpec.volume(), planner.planDrainVolume(created).description(), null);
     } catch (ApplicationFailure e) {
       String problem =
-          RefusalFailure.refusal(e)
-              .map(refusal -> "%s. Next: %s".formatted(refusal.found(), refusal.next()))
+          ApplicationFailures.error(e)
+              .map(error -> "%s. Next: %s".formatted(error.found(), error.next()))
               .orElse(e.getOriginalMessage());
-      return new DrainPreview(each.volume(), null, problem);
+      return new DrainPreview(childSpec.volume(), null, problem);
     }
   }
 }

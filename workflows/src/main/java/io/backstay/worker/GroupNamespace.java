@@ -1,9 +1,9 @@
 package io.backstay.worker;
 
 import com.google.protobuf.util.Durations;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.namespace.v1.NamespaceConfig;
@@ -42,11 +42,11 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
    * Creates the namespace if it does not exist.
    *
    * @return whether this call created it
-   * @throws RefusedException {@code wrong-group} if it belongs to another group
+   * @throws BackstayException {@code wrong-group} if it belongs to another group
    * @throws StatusRuntimeException if Temporal cannot be reached, or if this worker is not allowed
    *     to create the missing namespace
    */
-  boolean ensure() throws RefusedException {
+  boolean ensureExists() throws BackstayException {
     try {
       temporal
           .blockingStub()
@@ -70,9 +70,9 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
   }
 
   /** With a shorter retention, runs would be missing from {@code run list}. */
-  private void adopt() throws RefusedException {
+  private void adopt() throws BackstayException {
     DescribeNamespaceResponse found = describe();
-    requireOurs(found);
+    requireOwned(found);
     boolean isMarked = owner(found).isPresent();
     long seconds = retention(found).toSeconds();
     if (isMarked && seconds >= RETENTION.toSeconds()) return;
@@ -98,7 +98,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
           e.getMessage(),
           seconds);
     }
-    requireOurs(
+    requireOwned(
         describe()); // If two groups claim the namespace at the same time, the last one wins.
   }
 
@@ -108,7 +108,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
    *
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
-  void leave(Instant until) {
+  void markLeaving(Instant until) {
     temporal
         .blockingStub()
         .updateNamespace(
@@ -122,7 +122,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
   }
 
   /** Whether the group is moving to another Temporal server (rule N10). */
-  boolean isLeft(Instant now) {
+  boolean isLeaving(Instant now) {
     try {
       String until = describe().getNamespaceInfo().getDataOrDefault(LEAVING, "");
       return !until.isEmpty() && now.isBefore(Instant.parse(until));
@@ -151,12 +151,12 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
    * Checks that no other group uses the namespace.
    *
    * @return whether the namespace exists
-   * @throws RefusedException {@code wrong-group}
+   * @throws BackstayException {@code wrong-group}
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
-  boolean requireOurs() throws RefusedException {
+  boolean requireOwned() throws BackstayException {
     try {
-      requireOurs(describe());
+      requireOwned(describe());
       return true;
     } catch (StatusRuntimeException e) {
       return switch (e.getStatus().getCode()) {
@@ -167,12 +167,12 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
     }
   }
 
-  private void requireOurs(DescribeNamespaceResponse found) throws RefusedException {
+  private void requireOwned(DescribeNamespaceResponse found) throws BackstayException {
     Optional<String> owner = owner(found);
     if (owner.isEmpty() || owner.get().equals(group)) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_GROUP,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_GROUP,
                 "Temporal namespace %s belongs to another Backstay group".formatted(name))
             .attempted(
                 "use the namespace for " + (group.isEmpty() ? "a new group" : "group " + group))

@@ -3,7 +3,7 @@ package io.backstay.worker;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.protobuf.ByteString;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.grpc.Status;
 import io.temporal.api.common.v1.Payload;
 import java.io.IOException;
@@ -47,7 +47,7 @@ public final class PayloadKey {
    * @param authority private key of the group's certificate authority; the result does not reveal
    *     this key
    */
-  public static String secretOf(byte[] authority) {
+  public static String deriveSecret(byte[] authority) {
     return Base64.getEncoder().encodeToString(mac(authority, "payloads at Temporal"));
   }
 
@@ -68,7 +68,7 @@ public final class PayloadKey {
 
   Payload encrypt(Payload payload) {
     byte[] nonce = new byte[NONCE_BYTES];
-    Time.system().random().nextBytes(nonce);
+    Env.system().random().nextBytes(nonce);
     try {
       byte[] data = cipher(Cipher.ENCRYPT_MODE, nonce).doFinal(payload.toByteArray());
       return Payload.newBuilder()

@@ -1,18 +1,18 @@
 package io.backstay.worker;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
+import io.backstay.model.VolumeRecord;
 import io.backstay.planning.NewCopyPlanner;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.core.RunInput;
@@ -48,38 +48,38 @@ final class PrimaryFailover {
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryFailover.class);
 
   /** What this task needs from Temporal. */
-  interface Workflows {
+  interface WorkflowAccess {
     Optional<RunInput<?>> input(String workflowId) throws IOException;
 
-    void start(ChangePrimaryWorkflow.Input input) throws RefusedException, IOException;
+    void start(ChangePrimaryWorkflow.Input input) throws BackstayException, IOException;
   }
 
-  private final Servers servers;
-  private final Workflows workflows;
-  private final Time time;
+  private final ServerRpc servers;
+  private final WorkflowAccess workflows;
+  private final Env env;
   private final NewCopyPlanner planner;
-  private final Silences silences;
+  private final DowntimeTracker downtime;
 
   /** When the last change of each volume was started. */
   private final Map<String, Long> startedNanos = new HashMap<>();
 
-  PrimaryFailover(Servers servers, Workflows workflows, Time time) {
+  PrimaryFailover(ServerRpc servers, WorkflowAccess workflows, Env env) {
     this.servers = servers;
     this.workflows = workflows;
-    this.time = time;
-    this.planner = new NewCopyPlanner(new ServerCalls(servers, time));
-    this.silences = new Silences(time);
+    this.env = env;
+    this.planner = new NewCopyPlanner(new ActivityRpcClient(servers, env));
+    this.downtime = new DowntimeTracker(env);
   }
 
-  static Workflows through(Runs runs) {
-    return new Workflows() {
+  static WorkflowAccess workflowsOf(TemporalRunClient runs) {
+    return new WorkflowAccess() {
       @Override
       public Optional<RunInput<?>> input(String workflowId) throws IOException {
-        return runs.open(workflowId).flatMap(Runs.Open::input);
+        return runs.findOpen(workflowId).flatMap(TemporalRunClient.ActiveRun::input);
       }
 
       @Override
-      public void start(ChangePrimaryWorkflow.Input input) throws RefusedException, IOException {
+      public void start(ChangePrimaryWorkflow.Input input) throws BackstayException, IOException {
         runs.start(input);
       }
     };
@@ -88,13 +88,13 @@ final class PrimaryFailover {
   void check() throws IOException, InterruptedException {
     CatalogView view = servers.catalog();
     if (view.isCopy() || view.servers(Role.ARCHIVE).size() < 2) return;
-    Set<String> up = planner.up(view).keySet();
-    silences.saw(view, up);
-    startedNanos.values().removeIf(nanos -> time.nanos() - nanos > RETRY_AFTER.toNanos());
-    Map<String, Duration> silent = silences.silent();
+    Set<String> up = planner.reachableServers(view).keySet();
+    downtime.recordReachable(view, up);
+    startedNanos.values().removeIf(nanos -> env.nanoTime() - nanos > RETRY_AFTER.toNanos());
+    Map<String, Duration> silent = downtime.downtimes();
     Map<String, Reservation> reserved = new HashMap<>();
     view.reservations().forEach(reservation -> reserved.put(reservation.volume(), reservation));
-    for (ProtectionRecord record : view.volumes().values()) {
+    for (VolumeRecord record : view.volumes().values()) {
       if (startedNanos.containsKey(record.volume()) || !up.contains(record.storage())) continue;
       Reservation reservation = reserved.get(record.volume());
       boolean isDown =
@@ -105,7 +105,7 @@ final class PrimaryFailover {
     }
   }
 
-  private void failOver(ProtectionRecord record, Reservation reservation, Set<String> up)
+  private void failOver(VolumeRecord record, Reservation reservation, Set<String> up)
       throws IOException, InterruptedException {
     Optional<ChangePrimaryWorkflow.Failover> waiting =
         switch (workflows.input(reservation.workflowId()).orElse(null)) {
@@ -117,7 +117,7 @@ final class PrimaryFailover {
         };
     if (waiting.isEmpty()) return;
     Map<String, Long> newest = new LinkedHashMap<>();
-    for (String archive : record.copiesBut(record.primary()))
+    for (String archive : record.allArchivesExcept(record.primary()))
       if (up.contains(archive) && record.streamsTo(archive) == record.streamsTo(record.primary()))
         newestGid(record, archive).ifPresent(gid -> newest.put(archive, gid));
     newest.entrySet().stream()
@@ -128,7 +128,7 @@ final class PrimaryFailover {
                     record.volume(), best.getKey(), true, waiting.get())));
   }
 
-  private void failBack(ProtectionRecord record) throws InterruptedException {
+  private void failBack(VolumeRecord record) throws InterruptedException {
     String preferred = record.preferredPrimary().orElseThrow();
     // In this order, a point that arrives between the two questions cannot hide that it is current.
     Optional<Long> current = newestGid(record, record.primary());
@@ -138,28 +138,28 @@ final class PrimaryFailover {
   }
 
   /** Empty unless the archive has a restore point, and reports no damage. */
-  private Optional<Long> newestGid(ProtectionRecord record, String archive)
+  private Optional<Long> newestGid(VolumeRecord record, String archive)
       throws InterruptedException {
     try {
       return servers
-          .ask(archive, new Command.ListVolumes(record.volume()), Reply.Volumes.class)
+          .query(archive, new Command.ListVolumes(record.volume()), Reply.Volumes.class)
           .find(record.volume())
-          .filter(facts -> facts.recordVersion() >= record.born().orElse(0L))
-          .filter(facts -> facts.troubles().stream().noneMatch(ReportedProblem::invitesHeal))
-          .flatMap(Reply.VolumeFacts::newest)
+          .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L))
+          .filter(info -> info.problems().stream().noneMatch(ReportedProblem::isHealRecommended))
+          .flatMap(Reply.VolumeInfo::newestPoint)
           .map(Point::gid);
-    } catch (RefusedException | IOException e) {
+    } catch (BackstayException | IOException e) {
       return Optional.empty();
     }
   }
 
   /** A failure must not hold up the other volumes. */
   private void start(ChangePrimaryWorkflow.Input input) {
-    startedNanos.put(input.volume(), time.nanos());
+    startedNanos.put(input.volume(), env.nanoTime());
     try {
       workflows.start(input);
       LOG.info("started to {}", input.summary());
-    } catch (RefusedException | IOException e) {
+    } catch (BackstayException | IOException e) {
       LOG.warn("could not {}: {}", input.summary(), e.getMessage());
     }
   }

@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.workflow.core.RunStatus;
 import java.time.Instant;
 import java.util.List;
@@ -20,25 +20,25 @@ import java.util.Optional;
  * @param outcome present if the run has finished
  */
 public record RunDescription(
-    RunRow row,
+    RunListEntry row,
     String originalRunId,
     JsonNode input,
     Optional<RunStatus> status,
-    List<Waiting> waiting,
-    Optional<Outcome> outcome) {
+    List<RetryingActivity> waiting,
+    Optional<RunOutcome> outcome) {
 
   /**
    * @param activity name of the activity
    * @param attempt number of the next attempt, at least 2
    * @param since time of the first failure or first attempt
-   * @param unanswered present if the cause is a server that does not respond
+   * @param unreachableServer present if the cause is a server that does not respond
    */
-  public record Waiting(
+  public record RetryingActivity(
       String activity,
       int attempt,
       Instant since,
       String cause,
-      Optional<RefusalFailure.Unanswered> unanswered) {
+      Optional<ApplicationFailures.UnreachableServer> unreachableServer) {
     @Override
     public String toString() {
       return "%s since %s: %s (attempt %d)".formatted(activity, since, cause, attempt);

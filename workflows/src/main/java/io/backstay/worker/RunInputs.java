@@ -3,7 +3,7 @@ package io.backstay.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.activity.LatestRun;
+import io.backstay.activity.ExecutionInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.core.RunInput;
@@ -15,9 +15,10 @@ final class RunInputs {
   private RunInputs() {}
 
   /** Empty if the run is not a Backstay run or its input is invalid. */
-  static Optional<RunInput<?>> of(LatestRun run) {
-    Optional<RunType> type = RunType.named(run.began().getWorkflowType().getName());
-    if (type.isEmpty() || run.began().getInput().getPayloadsCount() == 0) return Optional.empty();
+  static Optional<RunInput<?>> read(ExecutionInfo run) {
+    Optional<RunType> type = RunType.byName(run.startEvent().getWorkflowType().getName());
+    if (type.isEmpty() || run.startEvent().getInput().getPayloadsCount() == 0)
+      return Optional.empty();
     try {
       return Optional.of(RunPayloads.read(json(run), type.get().input()));
     } catch (IOException e) {
@@ -26,10 +27,10 @@ final class RunInputs {
   }
 
   /** The original JSON for display, without the grant. */
-  static JsonNode withoutGrant(LatestRun run) {
-    if (run.began().getInput().getPayloadsCount() == 0) return MissingNode.getInstance();
+  static JsonNode withoutGrant(ExecutionInfo run) {
+    if (run.startEvent().getInput().getPayloadsCount() == 0) return MissingNode.getInstance();
     try {
-      JsonNode input = Cbor.json().readTree(json(run));
+      JsonNode input = Cbor.jsonMapper().readTree(json(run));
       // A run for several volumes has its grant in the field "with".
       for (JsonNode parent : input.findParents("grant")) ((ObjectNode) parent).remove("grant");
       return input;
@@ -38,12 +39,12 @@ final class RunInputs {
     }
   }
 
-  private static byte[] json(LatestRun run) {
-    return run.began().getInput().getPayloads(0).getData().toByteArray();
+  private static byte[] json(ExecutionInfo run) {
+    return run.startEvent().getInput().getPayloads(0).getData().toByteArray();
   }
 
   /** The static details of a run for the web UI, in Markdown. */
-  static String howToFollow(RunInput<?> input, String workflowId, String starter) {
+  static String staticDetails(RunInput<?> input, String workflowId, String starter) {
     return """
     **%s**, started by %3$s.
 

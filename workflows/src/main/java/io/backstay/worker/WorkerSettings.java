@@ -8,10 +8,10 @@ import java.util.Objects;
  * @param access connection to Temporal
  * @param namespace the group's namespace; created if it does not exist
  * @param group id of the group, to which the namespace belongs
- * @param taskQueue {@link Runs#TASK_QUEUE} outside tests
+ * @param taskQueue {@link TemporalRunClient#TASK_QUEUE} outside tests
  */
 public record WorkerSettings(
-    TemporalAccess access,
+    TemporalClientConfig access,
     String namespace,
     String group,
     String taskQueue,
@@ -36,7 +36,8 @@ public record WorkerSettings(
   }
 
   /** Settings for a worker that connects to a real Temporal server. */
-  public static WorkerSettings of(TemporalAccess access, String namespace, String group) {
-    return new WorkerSettings(access, namespace, group, Runs.TASK_QUEUE, TemporalKind.SERVER);
+  public static WorkerSettings of(TemporalClientConfig access, String namespace, String group) {
+    return new WorkerSettings(
+        access, namespace, group, TemporalRunClient.TASK_QUEUE, TemporalKind.SERVER);
   }
 }

@@ -13,8 +13,8 @@ import io.backstay.workflow.backup.SnapshotWorkflowImpl;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflowImpl;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflowImpl;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflowImpl;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflowImpl;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
@@ -67,10 +67,10 @@ import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifyRestoreWorkflowImpl;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflowImpl;
-import io.backstay.workflow.vm.MachineDrillWorkflow;
-import io.backstay.workflow.vm.MachineDrillWorkflowImpl;
-import io.backstay.workflow.vm.RestoreMachineWorkflow;
-import io.backstay.workflow.vm.RestoreMachineWorkflowImpl;
+import io.backstay.workflow.vm.RestoreVmWorkflow;
+import io.backstay.workflow.vm.RestoreVmWorkflowImpl;
+import io.backstay.workflow.vm.VmDrillWorkflow;
+import io.backstay.workflow.vm.VmDrillWorkflowImpl;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflowImpl;
 import io.backstay.workflow.volume.ClearVolumeWorkflow;
@@ -110,19 +110,19 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
           new RunType(FullBackupWorkflow.Input.class, FullBackupWorkflowImpl.class),
           new RunType(HashBackupWorkflow.Input.class, HashBackupWorkflowImpl.class),
           new RunType(HealWorkflow.Input.class, HealWorkflowImpl.class),
-          new RunType(MachineDrillWorkflow.Input.class, MachineDrillWorkflowImpl.class),
+          new RunType(VmDrillWorkflow.Input.class, VmDrillWorkflowImpl.class),
           new RunType(MergeWorkflow.Input.class, MergeWorkflowImpl.class),
           new RunType(NewCopiesWorkflow.Input.class, NewCopiesWorkflowImpl.class),
           new RunType(NewCopyWorkflow.Input.class, NewCopyWorkflowImpl.class),
           new RunType(RecoverGroupWorkflow.Input.class, RecoverGroupWorkflowImpl.class),
           new RunType(RecoverWorkflow.Input.class, RecoverWorkflowImpl.class),
-          new RunType(RecoverRaftWorkflow.Input.class, RecoverRaftWorkflowImpl.class),
+          new RunType(RecoverDqliteWorkflow.Input.class, RecoverDqliteWorkflowImpl.class),
           new RunType(RepairDamageWorkflow.Input.class, RepairDamageWorkflowImpl.class),
           new RunType(ReplicateWorkflow.Input.class, ReplicateWorkflowImpl.class),
           new RunType(ResizeWorkflow.Input.class, ResizeWorkflowImpl.class),
           new RunType(RestoreWorkflow.Input.class, RestoreWorkflowImpl.class),
           new RunType(RestoreDrillWorkflow.Input.class, RestoreDrillWorkflowImpl.class),
-          new RunType(RestoreMachineWorkflow.Input.class, RestoreMachineWorkflowImpl.class),
+          new RunType(RestoreVmWorkflow.Input.class, RestoreVmWorkflowImpl.class),
           new RunType(RestoreSourceWorkflow.Input.class, RestoreSourceWorkflowImpl.class),
           new RunType(RetainWorkflow.Input.class, RetainWorkflowImpl.class),
           new RunType(SetRetentionWorkflow.Input.class, SetRetentionWorkflowImpl.class),
@@ -140,7 +140,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
     return RunInput.workflowType(input);
   }
 
-  public static Optional<RunType> named(String workflowType) {
+  public static Optional<RunType> byName(String workflowType) {
     return ALL.stream().filter(type -> type.name().equals(workflowType)).findFirst();
   }
 
@@ -150,7 +150,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
   }
 
   /** The record that a completed run returns. */
-  public Class<?> result() {
+  public Class<?> resultType() {
     return RunInput.resultType(input);
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.workflow;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.temporal.common.converter.EncodedValues;
 import io.temporal.workflow.DynamicWorkflow;
 import io.temporal.workflow.Workflow;
@@ -11,9 +11,9 @@ import io.temporal.workflow.Workflow;
 public final class UnknownWorkflow implements DynamicWorkflow {
   @Override
   public Object execute(EncodedValues args) {
-    throw RefusalFailure.of(
-        Refusal.of(
-                RefusalCode.UNKNOWN_WORKFLOW,
+    throw ApplicationFailures.of(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_WORKFLOW,
                 "there is no workflow '%s'".formatted(Workflow.getInfo().getWorkflowType()))
             .found("there are " + String.join(", ", RunType.names()))
             .next("use one of these names, exactly as shown"));

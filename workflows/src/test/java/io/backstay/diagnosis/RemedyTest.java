@@ -9,14 +9,19 @@ import org.junit.jupiter.api.Test;
 class RemedyTest {
   @Test
   void aCommandThatMustRunOnTheFirstHostIsShownWithSsh() {
-    Remedy kick = Remedy.harmless(Way.RESTART, new Step.Kick("vol0"), new Step.Up(List.of()));
-    assertThat(kick.givenAt("h1").command()).isEqualTo("ssh h1 backstay kick vol0 && backstay up");
+    Remedy kick =
+        Remedy.lossless(
+            RemedyKind.RESTART,
+            new RemedyStep.Kick("vol0"),
+            new RemedyStep.StartServers(List.of()));
+    assertThat(kick.forRemoteHost("h1").command())
+        .isEqualTo("ssh h1 backstay kick vol0 && backstay up");
   }
 
   @Test
   void quotedArgumentsReachTheOtherHostAsOneWord() {
-    Step ended = new Step.EndRun("full-backup/my vol");
-    assertThat(new Step.OnHost("h1", ended).command())
+    RemedyStep ended = new RemedyStep.TerminateRun("full-backup/my vol");
+    assertThat(new RemedyStep.Remote("h1", ended).command())
         .isEqualTo("ssh h1 \"%s\"".formatted(ended.command()))
         .contains("'full-backup/my vol'");
   }
@@ -24,7 +29,7 @@ class RemedyTest {
   /** An interactive shell expands "!" even between double quotes. */
   @Test
   void aCommandForAnotherHostIsSafeFromHistoryExpansion() {
-    assertThat(new Step.EndRun("a!!").on("h2").command())
+    assertThat(new RemedyStep.TerminateRun("a!!").onHost("h2").command())
         .isEqualTo("ssh h2 'backstay temporal workflow terminate --workflow-id '\\''a!!'\\'''");
   }
 }

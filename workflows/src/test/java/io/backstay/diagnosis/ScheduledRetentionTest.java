@@ -4,19 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.SharedRetention;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.Lateness;
-import io.backstay.policy.Placement;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.OverdueChecker;
+import io.backstay.policy.PlacementPolicy;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Reply.RetentionFacts;
-import io.backstay.workflow.core.Grants;
+import io.backstay.wire.Reply.RetentionInfo;
+import io.backstay.workflow.core.GrantCodec;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -36,16 +36,16 @@ class ScheduledRetentionTest {
       Optional.of(new RetentionPolicy(0, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneId.of("UTC")));
   private static final ScheduleRecord AUTOMATIC =
       RetentionSchedules.newAutomatic("a0", List.of(), NOW);
-  private static final RetentionFacts UNSCHEDULED =
-      new RetentionFacts(POLICY, Optional.empty(), Optional.empty());
-  private static final RetentionFacts DUE = dueFrom(NOW.minusSeconds(1));
+  private static final RetentionInfo UNSCHEDULED =
+      new RetentionInfo(POLICY, Optional.empty(), Optional.empty());
+  private static final RetentionInfo DUE = dueFrom(NOW.minusSeconds(1));
 
-  private static RetentionFacts dueFrom(Instant from) {
-    return new RetentionFacts(POLICY, Optional.of(from), Optional.empty());
+  private static RetentionInfo dueFrom(Instant from) {
+    return new RetentionInfo(POLICY, Optional.of(from), Optional.empty());
   }
 
-  private static ProtectionRecord record(String volume) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord record(String volume) {
+    return VolumeRecord.builder()
         .version(1)
         .volume(volume)
         .kind(VolumeKind.PLAIN)
@@ -57,10 +57,11 @@ class ScheduledRetentionTest {
         .build();
   }
 
-  private static Reply.VolumeFacts facts(String volume, RetentionFacts retention) {
-    Point point = new Point(0, NOW, Optional.empty(), true, 4096, 4096, Point.Proof.UNCHANGED);
+  private static Reply.VolumeInfo info(String volume, RetentionInfo retention) {
+    Point point =
+        new Point(0, NOW, Optional.empty(), true, 4096, 4096, Point.ConsistencyProof.UNCHANGED);
     var archive =
-        new Reply.ArchiveFacts(
+        new Reply.ArchiveVolumeInfo(
             Optional.of(point),
             Optional.empty(),
             Optional.empty(),
@@ -69,7 +70,7 @@ class ScheduledRetentionTest {
             List.of(),
             retention,
             Optional.empty());
-    return new Reply.VolumeFacts(
+    return new Reply.VolumeInfo(
         volume,
         VolumeKind.PLAIN,
         4096,
@@ -84,7 +85,7 @@ class ScheduledRetentionTest {
   }
 
   private static ScheduleRecord paused(String name, String volumes) {
-    var daily = new ScheduleRecord.When.Every(Duration.ofDays(1));
+    var daily = new ScheduleRecord.Recurrence.Every(Duration.ofDays(1));
     return new ScheduleRecord(name, 1, volumes, "Retain", Map.of(), daily, true, NOW);
   }
 
@@ -93,16 +94,16 @@ class ScheduledRetentionTest {
     Reply.Volumes there =
         new Reply.Volumes(
             List.of(
-                facts("due", DUE),
-                facts("new", dueFrom(NOW.plusSeconds(1))),
-                facts("old", UNSCHEDULED),
-                facts("none", RetentionFacts.NONE),
-                facts("own", DUE),
-                facts("cleared", DUE)));
-    List<ProtectionRecord> records =
+                info("due", DUE),
+                info("new", dueFrom(NOW.plusSeconds(1))),
+                info("old", UNSCHEDULED),
+                info("none", RetentionInfo.NONE),
+                info("own", DUE),
+                info("cleared", DUE)));
+    List<VolumeRecord> records =
         Stream.of("due", "new", "old", "none", "own").map(ScheduledRetentionTest::record).toList();
     RetentionSchedules schedules = new RetentionSchedules(List.of(AUTOMATIC, paused("x", "ow*")));
-    assertThat(schedules.due("a0", records, there, NOW)).containsExactly("due");
+    assertThat(schedules.dueVolumes("a0", records, there, NOW)).containsExactly("due");
   }
 
   @Test
@@ -123,17 +124,18 @@ class ScheduledRetentionTest {
     assertThat(schedules.forNewPolicy(record("vol0"), "a1")).isEmpty();
   }
 
-  private static List<Problem> findings(RetentionFacts retention, Lateness lateness) {
-    var heard = Map.of("a0", new Reply.Volumes(List.of(facts("vol0", retention))));
-    Evidence evidence = new Evidence("c0", Condition.FINE, record("vol0"), heard, Map.of(), NOW);
-    return new VolumeDiagnosis(evidence, Site.UNKNOWN)
-        .problems(lateness, Placement.NONE).stream()
+  private static List<Problem> findings(RetentionInfo retention, OverdueChecker overdueChecker) {
+    var heard = Map.of("a0", new Reply.Volumes(List.of(info("vol0", retention))));
+    VolumeEvidence evidence =
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record("vol0"), heard, Map.of(), NOW);
+    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+        .problems(overdueChecker, PlacementPolicy.NONE).stream()
             .filter(one -> one.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
             .toList();
   }
 
-  private static Lateness known(ScheduleRecord... schedules) {
-    return new Lateness(List.of(schedules), Map.of());
+  private static OverdueChecker known(ScheduleRecord... schedules) {
+    return new OverdueChecker(List.of(schedules), Map.of());
   }
 
   @Test
@@ -142,15 +144,15 @@ class ScheduledRetentionTest {
     assertThat(problem.remedy().command())
         .isEqualTo(
             "backstay retention set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
-    assertThat(problem.remedy().task()).isPresent();
-    assertThat(problem.isOfCopy()).as("'recover run' leaves it alone").isFalse();
+    assertThat(problem.remedy().manualTask()).isPresent();
+    assertThat(problem.isCopyProblem()).as("'recover run' leaves it alone").isFalse();
   }
 
   @Test
   void aCopyThatASharedPolicyMissesIsAFinding() {
     String grant =
-        Grants.encode(
-            new Signed(
+        GrantCodec.encode(
+            new SignedContent(
                 Bytes.of(Cbor.write(new SharedRetention("g", "vol*", POLICY.get()))),
                 Bytes.of(new byte[1]),
                 Bytes.of(new byte[1])));
@@ -165,7 +167,7 @@ class ScheduledRetentionTest {
 
   @Test
   void aReplicaIsLateOnlyIfItsArchiveSaysSo() {
-    Lateness replication = known(daily("Replicate", Map.of("to", "a2")));
+    OverdueChecker replication = known(daily("Replicate", Map.of("to", "a2")));
 
     assertThat(ofReplicated(List.of("s0", "a0", "a1"), replication))
         .noneMatch(id -> id.startsWith("schedule-late"));
@@ -174,31 +176,32 @@ class ScheduledRetentionTest {
   }
 
   private static ScheduleRecord daily(String run, Map<String, Object> with) {
-    var daily = new ScheduleRecord.When.Every(Duration.ofDays(1));
+    var daily = new ScheduleRecord.Recurrence.Every(Duration.ofDays(1));
     return new ScheduleRecord(
         "daily", 1, "vol*", run, with, daily, false, NOW.minus(Duration.ofDays(9)));
   }
 
   /** The ids of the findings of a volume with copies at a0 and a1. */
-  private static List<String> ofReplicated(List<String> answering, Lateness lateness) {
-    ProtectionRecord record = record("vol0").withReplica("a1");
+  private static List<String> ofReplicated(List<String> answering, OverdueChecker overdueChecker) {
+    VolumeRecord record = record("vol0").withReplica("a1");
     Map<String, Reply.Volumes> heard = new HashMap<>();
     for (String server : answering)
       heard.put(
           server,
           new Reply.Volumes(
-              record.dependsOn(server) ? List.of(facts("vol0", RetentionFacts.NONE)) : List.of()));
-    Evidence evidence = new Evidence("c0", Condition.FINE, record, heard, Map.of(), NOW);
-    return new VolumeDiagnosis(evidence, Site.UNKNOWN)
-        .problems(lateness, Placement.NONE).stream().map(Problem::id).toList();
+              record.dependsOn(server) ? List.of(info("vol0", RetentionInfo.NONE)) : List.of()));
+    VolumeEvidence evidence =
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, heard, Map.of(), NOW);
+    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+        .problems(overdueChecker, PlacementPolicy.NONE).stream().map(Problem::id).toList();
   }
 
   @Test
   void thereIsAFindingOnlyIfAPolicyIsKnownToHaveNoSchedule() {
     assertThat(findings(DUE, known())).hasSize(1);
     assertThat(findings(DUE, known(AUTOMATIC))).isEmpty();
-    assertThat(findings(DUE, Lateness.NONE)).isEmpty();
+    assertThat(findings(DUE, OverdueChecker.NONE)).isEmpty();
     assertThat(findings(UNSCHEDULED, known(paused("mine", "vol0")))).isEmpty();
-    assertThat(findings(RetentionFacts.NONE, known())).isEmpty();
+    assertThat(findings(RetentionInfo.NONE, known())).isEmpty();
   }
 }

@@ -15,18 +15,18 @@ import org.junit.jupiter.api.Test;
 /** Compares the volumes on the servers' disks with those in the catalog. */
 class UnknownVolumeTest {
   private static Reply.Volumes has(
-      String volume, Optional<Reply.SpoolFacts> spool, Optional<Reply.ArchiveFacts> archive) {
+      String volume, Optional<Reply.SpoolInfo> spool, Optional<Reply.ArchiveVolumeInfo> archive) {
     return has(volume, 3, spool, archive);
   }
 
   private static Reply.Volumes has(
       String volume,
       long recordVersion,
-      Optional<Reply.SpoolFacts> spool,
-      Optional<Reply.ArchiveFacts> archive) {
+      Optional<Reply.SpoolInfo> spool,
+      Optional<Reply.ArchiveVolumeInfo> archive) {
     return new Reply.Volumes(
         List.of(
-            new Reply.VolumeFacts(
+            new Reply.VolumeInfo(
                 volume,
                 VolumeKind.LOGGED,
                 4096,
@@ -40,14 +40,14 @@ class UnknownVolumeTest {
                 archive)));
   }
 
-  private static final Optional<Reply.ArchiveFacts> ARCHIVE =
+  private static final Optional<Reply.ArchiveVolumeInfo> ARCHIVE =
       Optional.of(
-          Brief.archiveFacts(
+          Brief.archiveInfo(
               Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()));
 
-  private static final Optional<Reply.SpoolFacts> SPOOL =
+  private static final Optional<Reply.SpoolInfo> SPOOL =
       Optional.of(
-          new Reply.SpoolFacts(
+          new Reply.SpoolInfo(
               0, 0, Optional.empty(), 0, List.of(), Optional.empty(), Optional.empty()));
 
   /** Rule P20. */
@@ -59,12 +59,12 @@ class UnknownVolumeTest {
             "p0", has("late", SPOOL, Optional.empty()),
             "a0", has("late", Optional.empty(), ARCHIVE),
             "a1", has("other", Optional.empty(), ARCHIVE));
-    assertThat(UnknownVolume.of(Set.of(), answers))
+    assertThat(UnknownVolume.findAll(Set.of(), answers))
         .containsExactly(
             new UnknownVolume("late", List.of("a0", "s0"), true),
             new UnknownVolume("other", List.of("a1"), false));
-    assertThat(UnknownVolume.of(Set.of("late", "other"), answers)).isEmpty();
-    Problem problem = UnknownVolume.of(Set.of("other"), answers).getFirst().problem();
+    assertThat(UnknownVolume.findAll(Set.of("late", "other"), answers)).isEmpty();
+    Problem problem = UnknownVolume.findAll(Set.of("other"), answers).getFirst().toProblem();
     assertThat(problem.remedy().command()).isEqualTo("backstay volume adopt late");
     assertThat(problem.remedy().needsApproval()).isFalse();
   }
@@ -72,7 +72,7 @@ class UnknownVolumeTest {
   @Test
   void clearedAndProxyOnlyVolumesAreIgnored() {
     assertThat(
-            UnknownVolume.of(
+            UnknownVolume.findAll(
                 Set.of(),
                 Map.of(
                     "a0", has("gone", 0, Optional.empty(), ARCHIVE),

@@ -27,14 +27,14 @@ class IdleScheduleTest {
   }
 
   private List<IdleSchedule> idle(String run, String volumes, Map<String, Object> with) {
-    return IdleSchedule.of(
+    return IdleSchedule.find(
         new ScheduleRecord(
             "s",
             1,
             volumes,
             run,
             with,
-            new ScheduleRecord.When.Every(Duration.ofHours(1)),
+            new ScheduleRecord.Recurrence.Every(Duration.ofHours(1)),
             false,
             Instant.EPOCH),
         servers.catalog());

@@ -4,19 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
@@ -38,16 +38,17 @@ class PlansTest {
   private static final ServerRecord S1 = server("s1", Role.STORAGE, "n1");
   private static final ServerRecord A0 = server("a0", Role.ARCHIVE, "n0");
   private static final ServerRecord A1 = server("a1", Role.ARCHIVE, "n2");
-  private static final ProtectionRecord RECORD = record(4096, "s0", "a0", "a1");
+  private static final VolumeRecord RECORD = record(4096, "s0", "a0", "a1");
   private static final Point POINT =
-      new Point(7, Instant.EPOCH, Optional.empty(), true, 4096, 4096, Point.Proof.FROZEN);
+      new Point(
+          7, Instant.EPOCH, Optional.empty(), true, 4096, 4096, Point.ConsistencyProof.FROZEN);
 
   private static ServerRecord server(String name, Role role, String node) {
     return new ServerRecord(name, role, node, name + ":1", "");
   }
 
-  private static ProtectionRecord record(long bytes, String storage, String... archives) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord record(long bytes, String storage, String... archives) {
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(VolumeKind.PLAIN)
@@ -61,7 +62,7 @@ class PlansTest {
 
   private static CatalogView group(ServerRecord... servers) {
     return Brief.catalogView(
-        new CatalogMark(new History("0000000a", List.of()), 1),
+        new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
         List.of(servers),
@@ -70,10 +71,10 @@ class PlansTest {
         List.of());
   }
 
-  private static void assertRefused(RefusalCode code, ThrowingCallable choice) {
+  private static void assertRefused(ErrorCode code, ThrowingCallable choice) {
     assertThatThrownBy(choice)
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
 
   @Test
@@ -82,32 +83,32 @@ class PlansTest {
     FullBackupPlan plan = FullBackupPlan.choose(HEAD, view, RECORD, Optional.empty(), 0);
     assertThat(plan.archive()).isEqualTo("a0");
     assertThat(plan.archiveAddress()).isEqualTo("a0:1");
-    assertThat(plan.words()).isEqualTo("send 4.0 KiB of vol0 from s0 to a0");
+    assertThat(plan.description()).isEqualTo("send 4.0 KiB of vol0 from s0 to a0");
     assertThat(plan.replicas()).as("rule H7: the log alone gives no image").containsExactly("a1");
-    assertThat(FullBackupPlan.choose(HEAD, view, RECORD, Optional.of("a1"), 5 << 20).words())
+    assertThat(FullBackupPlan.choose(HEAD, view, RECORD, Optional.of("a1"), 5 << 20).description())
         .isEqualTo("send 4.0 KiB of vol0 from s0 to a1, at most 5.0 MiB/s");
     assertRefused(
-        RefusalCode.UNKNOWN_SERVER,
+        ErrorCode.UNKNOWN_SERVER,
         () -> FullBackupPlan.choose(HEAD, view, RECORD, Optional.of("a9"), 0));
     assertRefused(
-        RefusalCode.BAD_INPUT,
+        ErrorCode.BAD_INPUT,
         () -> FullBackupPlan.choose(HEAD, view, record(4096, "s0", "a0"), Optional.of("a1"), 0));
   }
 
-  private static RestorePlan restore(CatalogView view, String node) throws RefusedException {
+  private static RestorePlan restore(CatalogView view, String node) throws BackstayException {
     return RestorePlan.choose(
-        HEAD, view, RECORD, "a0", ChosenPoint.exactly(POINT), Optional.ofNullable(node), "/x", 0);
+        HEAD, view, RECORD, "a0", ChosenPoint.exact(POINT), Optional.ofNullable(node), "/x", 0);
   }
 
   @Test
   void theArchiveWritesOnItsOwnHostAndAStorageWritesOnOthers() throws Exception {
     CatalogView view = group(S0, S1, A0, A1);
     assertThat(restore(view, "n0").receiver()).isEmpty();
-    assertThat(restore(view, "n1").receiver()).contains(new Work.Receiver("s1", "s1:1"));
-    assertRefused(RefusalCode.UNKNOWN_SERVER, () -> restore(view, "n2"));
-    assertRefused(RefusalCode.UNKNOWN_SERVER, () -> restore(view, "n9"));
-    assertRefused(RefusalCode.BAD_INPUT, () -> restore(view, null));
-    assertThat(restore(group(S0, A0), null).node()).isEqualTo("n0");
+    assertThat(restore(view, "n1").receiver()).contains(new Work.RestoreReceiver("s1", "s1:1"));
+    assertRefused(ErrorCode.UNKNOWN_SERVER, () -> restore(view, "n2"));
+    assertRefused(ErrorCode.UNKNOWN_SERVER, () -> restore(view, "n9"));
+    assertRefused(ErrorCode.BAD_INPUT, () -> restore(view, null));
+    assertThat(restore(group(S0, A0), null).host()).isEqualTo("n0");
   }
 
   @Test
@@ -118,20 +119,20 @@ class PlansTest {
             group(S0, A0, A1),
             RECORD,
             "a1",
-            ChosenPoint.exactly(POINT),
+            ChosenPoint.exact(POINT),
             Optional.of("n0"),
             "/x",
             0);
     assertThat(plan.server()).isEqualTo("a1");
-    assertThat(plan.words()).contains("from a1 to n0:/x");
+    assertThat(plan.description()).contains("from a1 to n0:/x");
   }
 
-  private static DeviceFacts device(long bytes) {
-    return new DeviceFacts("/dev/x", DeviceFacts.Kind.BLOCK_DEVICE, bytes, "8:1", false);
+  private static DeviceInfo device(long bytes) {
+    return new DeviceInfo("/dev/x", DeviceInfo.Kind.BLOCK_DEVICE, bytes, "8:1", false);
   }
 
-  private static Reply.VolumeFacts at(long bytes, long version, String state) {
-    return new Reply.VolumeFacts(
+  private static Reply.VolumeInfo at(long bytes, long version, String state) {
+    return new Reply.VolumeInfo(
         "vol0",
         VolumeKind.PLAIN,
         bytes,
@@ -146,10 +147,10 @@ class PlansTest {
   }
 
   private static ResizePlan resize(
-      ProtectionRecord record, long to, long device, Map<String, Reply.VolumeFacts> at)
-      throws RefusedException {
+      VolumeRecord record, long to, long device, Map<String, Reply.VolumeInfo> at)
+      throws BackstayException {
     return ResizePlan.choose(
-        HEAD, record, to, new ResizePlan.Found(Optional.of(device(device)), at));
+        HEAD, record, to, new ResizePlan.CurrentState(Optional.of(device(device)), at));
   }
 
   /** Rule L9. */
@@ -160,18 +161,18 @@ class PlansTest {
     assertThat(plan.servers()).containsExactly("a0", "a1", "s0");
     assertThat(plan.record()).isEqualTo(RECORD.withSize(8192));
     assertThat(plan.record().version()).isEqualTo(2);
-    assertThat(plan.words()).isEqualTo("resize vol0 from 4.0 KiB to 8.0 KiB on a0, a1, s0");
-    assertRefused(RefusalCode.TOO_SMALL, () -> resize(RECORD, 8192, 4096, at));
-    assertRefused(RefusalCode.WOULD_SHRINK, () -> resize(RECORD, 512, 4096, at));
+    assertThat(plan.description()).isEqualTo("resize vol0 from 4.0 KiB to 8.0 KiB on a0, a1, s0");
+    assertRefused(ErrorCode.TOO_SMALL, () -> resize(RECORD, 8192, 4096, at));
+    assertRefused(ErrorCode.WOULD_SHRINK, () -> resize(RECORD, 512, 4096, at));
     ResizePlan none = resize(RECORD, 4096, 4096, at);
     assertThat(none.servers()).isEmpty();
-    assertThat(none.words()).isEqualTo("vol0 has 4.0 KiB already");
+    assertThat(none.description()).isEqualTo("vol0 has 4.0 KiB already");
   }
 
   /** Rule L9: a new resize completes, changes or rolls back an interrupted one. */
   @Test
   void onlyTheSizeAtTheStorageDeterminesWhetherAVolumeGrows() throws Exception {
-    ProtectionRecord ahead = RECORD.withSize(16384);
+    VolumeRecord ahead = RECORD.withSize(16384);
     var half = Map.of("s0", at(4096, 1, "READY"), "a0", at(16384, 2, "X"), "a1", at(4096, 1, "X"));
     ResizePlan rest = resize(ahead, 16384, 16384, half);
     assertThat(rest.record()).isEqualTo(ahead);
@@ -185,10 +186,10 @@ class PlansTest {
   @Test
   void aVolumeGrowsOnlyIfItIsServedAndKnownEverywhere() {
     assertRefused(
-        RefusalCode.WRONG_STATE,
+        ErrorCode.WRONG_STATE,
         () -> resize(RECORD, 8192, 8192, Map.of("s0", at(4096, 1, "READY"))));
-    ProtectionRecord logged =
-        ProtectionRecord.builder()
+    VolumeRecord logged =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -199,21 +200,26 @@ class PlansTest {
             .primary("a0")
             .log(
                 Optional.of(
-                    new LogPlan("/dev/l", 1 << 30, 1 << 26, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
+                    new WriteLogConfig(
+                        "/dev/l",
+                        1 << 30,
+                        1 << 26,
+                        LogFullPolicy.BLOCK,
+                        WriteLogConfig.CUT_SECONDS)))
             .build();
     var stopped = Map.of("s0", at(4096, 1, "STOPPED"), "a0", at(4096, 1, "X"));
-    assertRefused(RefusalCode.WRONG_STATE, () -> resize(logged, 8192, 8192, stopped));
+    assertRefused(ErrorCode.WRONG_STATE, () -> resize(logged, 8192, 8192, stopped));
     var opening = Map.of("s0", at(4096, 1, "SYNC_READY"), "a0", at(4096, 1, "X"));
-    assertRefused(RefusalCode.STARTING, () -> resize(logged, 8192, 8192, opening));
+    assertRefused(ErrorCode.STARTING, () -> resize(logged, 8192, 8192, opening));
     // A device that an archive follows also grows, as soon as it is served.
     var followed = Map.of("s0", at(4096, 1, "TARGET"), "a0", at(4096, 1, "X"));
-    assertRefused(RefusalCode.STARTING, () -> resize(logged, 8192, 8192, followed));
-    assertRefused(RefusalCode.BAD_INPUT, () -> resize(logged, 4608, 8192, opening));
+    assertRefused(ErrorCode.STARTING, () -> resize(logged, 8192, 8192, followed));
+    assertRefused(ErrorCode.BAD_INPUT, () -> resize(logged, 4608, 8192, opening));
   }
 
   @Test
   void byteCountsAreFormattedInSuitableUnits() {
-    assertThat(Stream.of(0L, 1023L, 1024L, 1536L, 5L << 30, 3L << 50).map(Plan::bytes))
+    assertThat(Stream.of(0L, 1023L, 1024L, 1536L, 5L << 30, 3L << 50).map(Plan::formatBytes))
         .containsExactly("0 bytes", "1023 bytes", "1.0 KiB", "1.5 KiB", "5.0 GiB", "3072.0 TiB");
   }
 }

@@ -13,7 +13,8 @@ class PointSourceTest {
   private static final Instant TIME = Instant.parse("2026-12-22T10:00:00Z");
 
   private static List<Point> upTo(long gid) {
-    return List.of(new Point(gid, TIME, Optional.empty(), true, 1 << 20, 0, Point.Proof.UNCHANGED));
+    return List.of(
+        new Point(gid, TIME, Optional.empty(), true, 1 << 20, 0, Point.ConsistencyProof.UNCHANGED));
   }
 
   private static PointSource source(boolean isNamed, Map<String, List<Point>> points) {
@@ -39,7 +40,7 @@ class PointSourceTest {
   void anotherArchiveIsChosenWithAWarningIfThePrimaryIsUnreachable() {
     PointSource source = source(false, Map.of("a1", upTo(9)));
     assertThat(source).isEqualTo(new PointSource("a1", Optional.empty(), Optional.of("a0")));
-    assertThat(source.awaited()).as("for data that replace others").isEqualTo("a0");
+    assertThat(source.archiveForOverwrite()).as("for data that replace others").isEqualTo("a0");
     assertThat(source(true, Map.of("a1", upTo(9))).archive()).as("named").isEqualTo("a0");
     assertThat(source(false, Map.of("a1", List.of())).archive()).as("no point").isEqualTo("a0");
   }
@@ -50,6 +51,6 @@ class PointSourceTest {
     assertThat(source)
         .isEqualTo(
             new PointSource(
-                "a0", Optional.of(new PointSource.Newer("a1", 9, TIME)), Optional.empty()));
+                "a0", Optional.of(new PointSource.NewerPoint("a1", 9, TIME)), Optional.empty()));
   }
 }

@@ -22,9 +22,9 @@ class AutomaticRetentionIT {
   private static String done() throws Exception {
     ScheduleRecord daily = RetentionSchedules.newAutomatic("a0", List.of(), Instant.EPOCH);
     var input = new ForEachVolumeWorkflow.Input(daily.volumes(), daily.run(), daily.with());
-    Outcome outcome = GROUP.await(GROUP.runs.start(input));
-    assertThat(outcome).isInstanceOf(Outcome.Completed.class);
-    return ((Outcome.Completed) outcome).result().path("done").toString();
+    RunOutcome outcome = GROUP.await(GROUP.runs.start(input));
+    assertThat(outcome).isInstanceOf(RunOutcome.Completed.class);
+    return ((RunOutcome.Completed) outcome).result().path("done").toString();
   }
 
   @Test

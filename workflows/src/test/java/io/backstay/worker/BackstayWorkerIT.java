@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
-import io.backstay.activity.TemporalHolders;
-import io.backstay.seam.Time;
+import io.backstay.activity.TemporalRunLiveness;
+import io.backstay.seam.Env;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.serviceclient.WorkflowServiceStubs;
@@ -28,9 +28,11 @@ class BackstayWorkerIT {
   private final QuickTime time = new QuickTime();
   private final MemoryServers servers = new MemoryServers(time);
   private final int port = freePort();
-  private final TemporalAccess access = TemporalAccess.open("127.0.0.1:" + port);
+  private final TemporalClientConfig access =
+      TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
   private final TestServer.PortBoundTestServer temporal = TestServer.createPortBoundServer(port);
-  private final Runs runs = Runs.connect(access, "demo", "g0", Time.system());
+  private final TemporalRunClient runs =
+      TemporalRunClient.connect(access, "demo", "g0", Env.system());
 
   private static int freePort() {
     try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -54,7 +56,11 @@ class BackstayWorkerIT {
   private BackstayWorker start() {
     return BackstayWorker.start(
         new WorkerSettings(
-            access, "demo", "g0", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER),
+            access,
+            "demo",
+            "g0",
+            TemporalRunClient.TASK_QUEUE,
+            WorkerSettings.TemporalKind.TEST_SERVER),
         servers,
         List::of,
         new SimpleMeterRegistry(),
@@ -64,35 +70,35 @@ class BackstayWorkerIT {
   @Test
   void runsWorkWithoutSearchAttributesAndAreListed() throws Exception {
     try (BackstayWorker worker = start()) {
-      Started started = runs.start(INPUT);
+      StartResult started = runs.start(INPUT);
       assertThat(runs.await(started, Duration.ofSeconds(60)))
-          .containsInstanceOf(Outcome.Completed.class);
-      assertThat(worker.searchable()).isFalse();
-      assertThat(worker.trouble()).isEmpty();
+          .containsInstanceOf(RunOutcome.Completed.class);
+      assertThat(worker.isSearchable()).isFalse();
+      assertThat(worker.error()).isEmpty();
     }
-    assertThat(runs.list(Optional.of("vol0"), Runs.Which.ALL, 5))
-        .extracting(RunRow::state)
-        .containsExactly(RunRow.State.COMPLETED);
+    assertThat(runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))
+        .extracting(RunListEntry::state)
+        .containsExactly(RunListEntry.State.COMPLETED);
   }
 
   /** Rule K3: closing a worker stops no operation; the next worker attaches to it. */
   @Test
   void theNextWorkerResumesWatchingForAClosedOne() throws Exception {
     servers.holdStill();
-    Started started;
+    StartResult started;
     try (BackstayWorker worker = start()) {
       started = runs.start(INPUT);
       while (servers.operations("s0").isEmpty()) Thread.onSpinWait();
-      assertThat(worker.trouble()).isEmpty();
+      assertThat(worker.error()).isEmpty();
     }
     servers.resume();
     try (BackstayWorker next = start()) {
       assertThat(runs.await(started, Duration.ofSeconds(60)))
-          .containsInstanceOf(Outcome.Completed.class);
-      assertThat(next.trouble()).isEmpty();
+          .containsInstanceOf(RunOutcome.Completed.class);
+      assertThat(next.error()).isEmpty();
     }
     assertThat(servers.operations("s0")).hasSize(1);
-    assertThat(servers.journal()).doesNotContain("s0 Cancel");
+    assertThat(servers.journal()).doesNotContain("s0 CancelOperation");
   }
 
   /**
@@ -101,20 +107,21 @@ class BackstayWorkerIT {
    */
   @Test
   void aHolderIsOpenWhenItsLatestRunIsItsOwnOrTemporalCannotTell() throws Exception {
-    Started started = runs.start(INPUT);
+    StartResult started = runs.start(INPUT);
     WorkflowServiceStubs stubs = stubs(access);
-    TemporalHolders holders = new TemporalHolders(stubs, "demo");
+    TemporalRunLiveness holders = new TemporalRunLiveness(stubs, "demo");
     assertThat(holders.isOpen("full-backup/vol0", started.run().runId())).isTrue();
     assertThat(holders.isOpen("full-backup/vol0", "another-run")).isFalse();
     assertThat(holders.isOpen("full-backup/vol9", started.run().runId())).isFalse();
     stubs.shutdownNow();
-    WorkflowServiceStubs away = stubs(TemporalAccess.open("127.0.0.1:" + freePort()));
-    assertThat(new TemporalHolders(away, "demo").isOpen("x", "y")).isTrue();
-    away.shutdownNow();
+    WorkflowServiceStubs unreachable =
+        stubs(TemporalClientConfig.unauthenticated("127.0.0.1:" + freePort()));
+    assertThat(new TemporalRunLiveness(unreachable, "demo").isOpen("x", "y")).isTrue();
+    unreachable.shutdownNow();
   }
 
-  private static WorkflowServiceStubs stubs(TemporalAccess access) {
+  private static WorkflowServiceStubs stubs(TemporalClientConfig access) {
     return WorkflowServiceStubs.newServiceStubs(
-        access.stubs().setRpcTimeout(Duration.ofSeconds(5)).build());
+        access.stubOptions().setRpcTimeout(Duration.ofSeconds(5)).build());
   }
 }

@@ -2,8 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
@@ -23,9 +23,9 @@ class BadInputTest {
     GROUP.close();
   }
 
-  private static Refusal refused(String type, String json) throws Exception {
-    Outcome outcome = GROUP.await(GROUP.startRaw(type, "bad/" + type + json, json));
-    return ((Outcome.Failed) outcome).refusal();
+  private static ErrorInfo refused(String type, String json) throws Exception {
+    RunOutcome outcome = GROUP.await(GROUP.startRaw(type, "bad/" + type + json, json));
+    return ((RunOutcome.Failed) outcome).error();
   }
 
   @ParameterizedTest
@@ -74,10 +74,10 @@ class BadInputTest {
         "SetVolume | {\"volume\":\"log0\",\"proxies\":[\"p0\",\"p0\"]} | must be a list of distinct"
       })
   void invalidJsonInputFailsTheRun(String type, String json, String reason) throws Exception {
-    Refusal refusal = refused(type, json);
-    assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(refusal.message()).contains(reason);
-    assertThat(refusal.next()).isNotEmpty();
+    ErrorInfo error = refused(type, json);
+    assertThat(error.code()).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(error.message()).contains(reason);
+    assertThat(error.next()).isNotEmpty();
   }
 
   @ParameterizedTest
@@ -92,35 +92,35 @@ class BadInputTest {
     "SetVolume"
   })
   void aMissingArgumentFailsTheRun(String type) throws Exception {
-    Refusal refusal = refused(type, null);
-    assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(refusal.message())
+    ErrorInfo error = refused(type, null);
+    assertThat(error.code()).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(error.message())
         .isEqualTo(type + " requires a JSON object as input, but none was provided");
   }
 
   @Test
   void anUnknownTypeFailsAndListsTheKnownTypes() throws Exception {
-    Refusal refusal = refused("FullBakcup", "{\"volume\":\"vol0\"}");
-    assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_WORKFLOW);
-    assertThat(refusal.message()).isEqualTo("there is no workflow 'FullBakcup'");
-    assertThat(refusal.found()).isEqualTo("there are " + String.join(", ", RunType.names()));
+    ErrorInfo error = refused("FullBakcup", "{\"volume\":\"vol0\"}");
+    assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_WORKFLOW);
+    assertThat(error.message()).isEqualTo("there is no workflow 'FullBakcup'");
+    assertThat(error.found()).isEqualTo("there are " + String.join(", ", RunType.names()));
   }
 
   /** Temporal would otherwise end the run with an incomprehensible reason. */
   @Test
   void anInputOfAnyLengthEndsInAShortFailure() throws Exception {
     String json = "{\"volume\":\"%s\"}".formatted("v".repeat(1_500_000));
-    Outcome outcome = GROUP.await(GROUP.startRaw("FullBackup", "bad/huge", json));
-    Refusal refusal = ((Outcome.Failed) outcome).refusal();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(refusal.message()).hasSizeLessThan(2000);
+    RunOutcome outcome = GROUP.await(GROUP.startRaw("FullBackup", "bad/huge", json));
+    ErrorInfo error = ((RunOutcome.Failed) outcome).error();
+    assertThat(error.code()).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(error.message()).hasSizeLessThan(2000);
   }
 
   /** The web UI offers the run's signals, and sends them without input if the user enters none. */
   @Test
   void noSignalStopsARun() throws Exception {
     GROUP.servers.holdStill();
-    Started run = GROUP.startRaw("FullBackup", "signals", "{\"volume\":\"vol0\"}");
+    StartResult run = GROUP.startRaw("FullBackup", "signals", "{\"volume\":\"vol0\"}");
     GROUP.until(() -> GROUP.status(run).operation() != null);
     for (String signal : List.of("alarm", "news", "approve")) {
       GROUP.signal(run, signal);
@@ -130,29 +130,29 @@ class BadInputTest {
     }
     assertThat(GROUP.status(run).operation()).isNotNull();
     GROUP.servers.resume();
-    assertThat(GROUP.await(run)).isInstanceOf(Outcome.Completed.class);
+    assertThat(GROUP.await(run)).isInstanceOf(RunOutcome.Completed.class);
   }
 
   /** Otherwise a schedule with a typo would succeed each night. */
   @Test
   void anUnknownVolumeFailsTheRunAfterTheOthersFinish() throws Exception {
-    Outcome outcome =
+    RunOutcome outcome =
         GROUP.await(
             GROUP.runs.start(new ForEachVolumeWorkflow.Input("vol0,vlo1", "FullBackup", null)));
-    assertThat(((Outcome.Failed) outcome).refusal())
-        .returns("1 of 2 failed", Refusal::message)
-        .returns("vlo1: there is no volume with this name", Refusal::found);
+    assertThat(((RunOutcome.Failed) outcome).error())
+        .returns("1 of 2 failed", ErrorInfo::message)
+        .returns("vlo1: there is no volume with this name", ErrorInfo::found);
   }
 
   /** In the same words as the command line (rule K2). */
   @Test
   void aMultiVolumeRunNamesTheRunThatBlocksIt() throws Exception {
     GROUP.servers.holdStill();
-    Started manual = GROUP.runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null));
+    StartResult manual = GROUP.runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null));
     GROUP.until(() -> GROUP.status(manual).operation() != null);
-    Outcome outcome =
+    RunOutcome outcome =
         GROUP.await(GROUP.runs.start(new ForEachVolumeWorkflow.Input("vol0", "FullBackup", null)));
-    assertThat(((Outcome.Failed) outcome).refusal().found())
+    assertThat(((RunOutcome.Failed) outcome).error().found())
         .startsWith("vol0: full-backup/vol0 is running already. Next: wait for it");
     GROUP.servers.resume();
     GROUP.await(manual);

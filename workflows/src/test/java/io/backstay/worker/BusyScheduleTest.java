@@ -3,8 +3,8 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -34,7 +34,7 @@ class BusyScheduleTest {
   private volatile Duration busyFor = Duration.ZERO;
   private Server server;
   private ManagedChannel channel;
-  private TemporalSchedules schedules;
+  private TemporalScheduleStore schedules;
 
   private final class BusyTemporal extends WorkflowServiceGrpc.WorkflowServiceImplBase {
     @Override
@@ -65,14 +65,14 @@ class BusyScheduleTest {
     WorkflowServiceStubs stubs =
         WorkflowServiceStubs.newServiceStubs(
             WorkflowServiceStubsOptions.newBuilder().setChannel(channel).build());
-    Time time =
-        new OtherTime(Time.system()) {
+    Env env =
+        new ForwardingEnv(Env.system()) {
           @Override
           public void sleep(Duration duration) {
             waited.accumulateAndGet(duration, Duration::plus);
           }
         };
-    schedules = new TemporalSchedules(new GroupNamespace(stubs, "namespace", "group"), time);
+    schedules = new TemporalScheduleStore(new GroupNamespace(stubs, "namespace", "group"), env);
   }
 
   @AfterEach

@@ -2,9 +2,9 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import java.util.List;
@@ -28,7 +28,7 @@ class ChangePrimaryRunsTest {
     group.close();
   }
 
-  private ProtectionRecord record(String server, String volume) {
+  private VolumeRecord record(String server, String volume) {
     return group.servers.recordAt(server, volume).orElseThrow();
   }
 
@@ -67,9 +67,9 @@ class ChangePrimaryRunsTest {
   void anUnreachableOldPrimaryOfAPlainVolumeMustBeAccepted() throws Exception {
     group.servers.protect(record("c0", "vol0").withReplica("a1"));
     group.servers.stop("a0");
-    Refusal refusal = group.refused(new ChangePrimaryWorkflow.Input("vol0", "a1", null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.WRONG_STATE);
-    assertThat(refusal.next()).contains("--accept-gap");
+    ErrorInfo error = group.refused(new ChangePrimaryWorkflow.Input("vol0", "a1", null));
+    assertThat(error.code()).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(error.next()).contains("--accept-gap");
     group.completed(
         new ChangePrimaryWorkflow.Input("vol0", "a1", true), ChangePrimaryWorkflow.Result.class);
     assertThat(record("s0", "vol0").archives()).containsExactly("a1");
@@ -79,9 +79,9 @@ class ChangePrimaryRunsTest {
   @Test
   void anArchiveThatDoesNotGetTheLogIsRefused() throws Exception {
     group.servers.protect(record("c0", "log0").withReplica("a1"));
-    Refusal refusal = group.refused(new ChangePrimaryWorkflow.Input("log0", "a1", null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.WRONG_STATE);
-    assertThat(refusal.next()).contains("backstay synchronize log0 --archive a1");
+    ErrorInfo error = group.refused(new ChangePrimaryWorkflow.Input("log0", "a1", null));
+    assertThat(error.code()).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(error.next()).contains("backstay synchronize log0 --archive a1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a0");
   }
 
@@ -93,15 +93,15 @@ class ChangePrimaryRunsTest {
     group.servers.protect(record("c0", "log0").withArchive("a1"));
     group.servers.protect(record("c0", "log1").withReplica("a1"));
     var all = new ForEachVolumeWorkflow.Input("*", "ChangePrimary", Map.of("to", "a1"));
-    Refusal refusal = group.refused(all);
-    assertThat(refusal.message()).isEqualTo("1 of 2 failed");
-    assertThat(refusal.found()).contains("log1: a1 cannot become").contains("synchronize log1");
+    ErrorInfo error = group.refused(all);
+    assertThat(error.message()).isEqualTo("1 of 2 failed");
+    assertThat(error.found()).contains("log1: a1 cannot become").contains("synchronize log1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a1");
     group.servers.protect(record("c0", "log1").withArchive("a1"));
     assertThat(group.completed(all, ForEachVolumeWorkflow.Result.class).done())
         .containsExactlyInAnyOrder("log0", "log1");
     assertThat(record("s0", "log1").primary()).isEqualTo("a1");
-    assertThat(record("s0", "log2").copies()).isEqualTo(List.of("a0"));
+    assertThat(record("s0", "log2").allArchives()).isEqualTo(List.of("a0"));
   }
 
   /** A schedule that copied to the replica continues to work. */

@@ -8,7 +8,7 @@ import io.backstay.authority.Pem;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
@@ -45,8 +45,8 @@ class ClosedTemporalIT {
     if (temporal != null) temporal.close();
   }
 
-  private static void ask(TemporalAccess access) throws UnreachableException {
-    try (Runs runs = Runs.connect(access, "default", "", Time.system())) {
+  private static void ask(TemporalClientConfig access) throws UnreachableException {
+    try (TemporalRunClient runs = TemporalRunClient.connect(access, "default", "", Env.system())) {
       runs.requireServing();
     }
   }
@@ -56,16 +56,17 @@ class ClosedTemporalIT {
   void operatorsAndWorkersAreAdmittedUntilTheyAreRemoved() throws Exception {
     temporal.admit("w0", Role.WORKER);
     assertThatCode(() -> ask(temporal.access("operator"))).doesNotThrowAnyException();
-    try (Runs runs = Runs.connect(temporal.access("w0"), "default", "", Time.system())) {
+    try (TemporalRunClient runs =
+        TemporalRunClient.connect(temporal.access("w0"), "default", "", Env.system())) {
       runs.requireServing();
       temporal.setMembers("0".repeat(64));
-      while (answers(runs)) Time.system().sleep(Duration.ofMillis(100));
+      while (answers(runs)) Env.system().sleep(Duration.ofMillis(100));
     }
     assertThatThrownBy(() -> ask(temporal.access("w0"))).isInstanceOf(UnreachableException.class);
     assertThatCode(() -> ask(temporal.access("operator"))).doesNotThrowAnyException();
   }
 
-  private static boolean answers(Runs runs) {
+  private static boolean answers(TemporalRunClient runs) {
     try {
       runs.requireServing();
       return true;
@@ -77,24 +78,24 @@ class ClosedTemporalIT {
   @Test
   void otherMembersAreRefused() throws IOException {
     for (Role role : List.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.CATALOG)) {
-      temporal.admit(role.word(), role);
-      assertThatThrownBy(() -> ask(temporal.access(role.word())))
+      temporal.admit(role.externalName(), role);
+      assertThatThrownBy(() -> ask(temporal.access(role.externalName())))
           .hasMessageContaining("PERMISSION_DENIED");
     }
   }
 
   @Test
   void aClientWithoutAGroupCertificateIsRefused(@TempDir Path other) throws Exception {
-    CertificateAuthority.create(other, "g0", Time.system()).issue("operator", Role.OPERATOR, other);
-    TemporalAccess.Member forged =
-        new TemporalAccess.Member(
+    CertificateAuthority.create(other, "g0", Env.system()).issue("operator", Role.OPERATOR, other);
+    TemporalClientConfig.TlsIdentity forged =
+        new TemporalClientConfig.TlsIdentity(
             other.resolve("operator.crt"),
             other.resolve("operator.key"),
             temporal.access().member().orElseThrow().authority());
     String address = temporal.access().address();
-    assertThatThrownBy(() -> ask(TemporalAccess.open(address)))
+    assertThatThrownBy(() -> ask(TemporalClientConfig.unauthenticated(address)))
         .isInstanceOf(UnreachableException.class);
-    assertThatThrownBy(() -> ask(new TemporalAccess(address, Optional.of(forged))))
+    assertThatThrownBy(() -> ask(new TemporalClientConfig(address, Optional.of(forged))))
         .isInstanceOf(UnreachableException.class);
   }
 
@@ -102,18 +103,19 @@ class ClosedTemporalIT {
   @Test
   void anAuthorityIsTrustedOnlyForItsOwnGroup(@TempDir Path other) throws Exception {
     CertificateFiles files =
-        CertificateAuthority.create(other, "g1", Time.system())
+        CertificateAuthority.create(other, "g1", Env.system())
             .issue("operator", Role.OPERATOR, other);
     X509Certificate forged =
-        CertificateAuthority.open(directory, "g0", Time.system())
-            .next(Pem.certificate(Files.readAllBytes(files.certificate()), "g1"), "another-name")
+        CertificateAuthority.open(directory, "g0", Env.system())
+            .reissueIfDue(
+                Pem.parseCertificate(Files.readAllBytes(files.certificate()), "g1"), "another-name")
             .orElseThrow();
-    Files.write(files.certificate(), Pem.of(forged));
-    TemporalAccess.Member member =
-        new TemporalAccess.Member(
+    Files.write(files.certificate(), Pem.encode(forged));
+    TemporalClientConfig.TlsIdentity tlsIdentity =
+        new TemporalClientConfig.TlsIdentity(
             files.certificate(), files.key(), temporal.access().member().orElseThrow().authority());
-    assertThatThrownBy(
-            () -> ask(new TemporalAccess(temporal.access().address(), Optional.of(member))))
+    assertThatThrownBy(() ->
+            ask(new TemporalClientConfig(temporal.access().address(), Optional.of(tlsIdentity))))
         .hasMessageContaining("PERMISSION_DENIED");
   }
 
@@ -125,10 +127,10 @@ class ClosedTemporalIT {
     for (int port : ports) {
       String address = "127.0.0.1:" + port;
       if (address.equals(temporal.access().address())) continue;
-      assertThatThrownBy(() -> ask(TemporalAccess.open(address)))
+      assertThatThrownBy(() -> ask(TemporalClientConfig.unauthenticated(address)))
           .as(address)
           .isInstanceOf(UnreachableException.class);
-      assertThatThrownBy(() -> ask(new TemporalAccess(address, temporal.access().member())))
+      assertThatThrownBy(() -> ask(new TemporalClientConfig(address, temporal.access().member())))
           .as(address)
           .isInstanceOf(UnreachableException.class);
     }

@@ -3,12 +3,12 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ProtectionRecordBuilder;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.wire.CommonCommand;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeRecordBuilder;
+import io.backstay.wire.CommonSnapshotCommand;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
@@ -29,8 +29,8 @@ class CommonSnapshotRunsIT {
   void protect() {
     group.servers.protectLogged("log0", 1);
     group.servers.protectLogged("log1", 2);
-    ProtectionRecord record = group.servers.recordAt("s0", "log1").orElseThrow();
-    group.servers.protect(ProtectionRecordBuilder.builder(record).storage("s1").build());
+    VolumeRecord record = group.servers.recordAt("s0", "log1").orElseThrow();
+    group.servers.protect(VolumeRecordBuilder.builder(record).storage("s1").build());
   }
 
   private List<String> steps(String... names) {
@@ -40,10 +40,11 @@ class CommonSnapshotRunsIT {
         .toList();
   }
 
-  private void refuseReleaseAtS1(RefusalCode code) {
+  private void refuseReleaseAtS1(ErrorCode code) {
     group.servers.refuse(
-        (server, command) -> server.equals("s1") && command instanceof CommonCommand.ReleaseWrites,
-        Refusal.of(code, "too late"));
+        (server, command) ->
+            server.equals("s1") && command instanceof CommonSnapshotCommand.ReleaseWrites,
+        ErrorInfo.of(code, "too late"));
   }
 
   @Test
@@ -51,14 +52,14 @@ class CommonSnapshotRunsIT {
     CommonSnapshotWorkflow.Result result =
         group.completed(BOTH, CommonSnapshotWorkflow.Result.class);
 
-    assertThat(steps("HoldWrites", "ReleaseWrites", "RecordCommon"))
+    assertThat(steps("HoldWrites", "ReleaseWrites", "CommitSnapshot"))
         .containsExactly(
             "HoldWrites",
             "HoldWrites",
             "ReleaseWrites",
             "ReleaseWrites",
-            "RecordCommon",
-            "RecordCommon");
+            "CommitSnapshot",
+            "CommitSnapshot");
     assertThat(result.snapshots())
         .containsExactly(
             new SnapshotWorkflow.Result("log0", 1, result.time(), "both", true, "a0"),
@@ -67,29 +68,29 @@ class CommonSnapshotRunsIT {
 
   @Test
   void nothingIsLabelledUnlessEveryHoldIsConfirmed() throws Exception {
-    refuseReleaseAtS1(RefusalCode.UNKNOWN_OPERATION);
+    refuseReleaseAtS1(ErrorCode.UNKNOWN_OPERATION);
 
-    Refusal refusal = group.refused(BOTH);
+    ErrorInfo error = group.refused(BOTH);
 
-    assertThat(refusal.found()).isEqualTo("too late");
-    assertThat(steps("RecordCommon")).isEmpty();
-    assertThat(steps("AbandonCommon")).as("five attempts at two servers").hasSize(10);
+    assertThat(error.found()).isEqualTo("too late");
+    assertThat(steps("CommitSnapshot")).isEmpty();
+    assertThat(steps("AbortSnapshot")).as("five attempts at two servers").hasSize(10);
   }
 
   @Test
   void clocksThatDifferFailTheRunAtOnce() throws Exception {
-    refuseReleaseAtS1(RefusalCode.CLOCK_SKEW);
+    refuseReleaseAtS1(ErrorCode.CLOCK_SKEW);
 
-    assertThat(group.refused(BOTH).code()).isEqualTo(RefusalCode.CLOCK_SKEW);
+    assertThat(group.refused(BOTH).code()).isEqualTo(ErrorCode.CLOCK_SKEW);
     assertThat(steps("HoldWrites")).hasSize(2);
   }
 
   @Test
   void noVolumeIsDisturbedWhileAStorageServerIsUnreachable() throws Exception {
     group.servers.stop("s1");
-    Started started = group.begin(BOTH);
+    StartResult started = group.begin(BOTH);
     group.until(() -> Collections.frequency(group.servers.journal(), "s0 ListVolumes") > 1);
-    assertThat(steps("PrepareCommon")).isEmpty();
+    assertThat(steps("PrepareSnapshot")).isEmpty();
 
     group.servers.restart("s1");
 
@@ -99,11 +100,11 @@ class CommonSnapshotRunsIT {
 
   @Test
   void aPlainVolumeIsRefused() throws Exception {
-    Refusal refusal =
+    ErrorInfo error =
         group.refused(new CommonSnapshotWorkflow.Input("log0,vol0", null, null, null));
 
-    assertThat(refusal.code()).isEqualTo(RefusalCode.NEEDS_LOG);
-    assertThat(steps("PrepareCommon")).isEmpty();
+    assertThat(error.code()).isEqualTo(ErrorCode.NEEDS_LOG);
+    assertThat(steps("PrepareSnapshot")).isEmpty();
   }
 
   @Test
@@ -121,7 +122,7 @@ class CommonSnapshotRunsIT {
     Point first = group.servers.points("log0").getLast();
     assertThat(first.explicit()).isTrue();
     assertThat(group.servers.points("log1").getLast().time()).isEqualTo(first.time());
-    assertThat(steps("HoldWrites", "RecordCommon"))
-        .containsExactly("HoldWrites", "HoldWrites", "RecordCommon", "RecordCommon");
+    assertThat(steps("HoldWrites", "CommitSnapshot"))
+        .containsExactly("HoldWrites", "HoldWrites", "CommitSnapshot", "CommitSnapshot");
   }
 }

@@ -2,12 +2,12 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.workflow.placement.DrainWorkflow;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
@@ -33,8 +33,8 @@ class DrainRunsIT {
     group.close();
   }
 
-  private ProtectionRecord record(String volume) {
-    ProtectionRecord record = group.servers.recordAt("c0", volume).orElseThrow();
+  private VolumeRecord record(String volume) {
+    VolumeRecord record = group.servers.recordAt("c0", volume).orElseThrow();
     assertThat(group.servers.recordAt(record.storage(), volume)).contains(record);
     return record;
   }
@@ -52,7 +52,7 @@ class DrainRunsIT {
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
     for (String volume : result.moved()) {
-      assertThat(record(volume).copies()).isEqualTo(List.of("a1"));
+      assertThat(record(volume).allArchives()).isEqualTo(List.of("a1"));
       assertThat(group.servers.isAt("a0", volume)).isTrue();
     }
     assertThat(group.servers.points("log0")).hasSizeGreaterThanOrEqualTo(before);
@@ -63,8 +63,9 @@ class DrainRunsIT {
   @Test
   void aVolumeThatFailsDoesNotStopTheOthersAndIsLeftForTheNextRun() throws Exception {
     group.servers.refuse(
-        (_, command) -> command instanceof Command.Start start && start.volume().equals("log1"),
-        Refusal.of(RefusalCode.WRONG_STATE, "it is stopped"));
+        (_, command) ->
+            command instanceof Command.StartOperation start && start.volume().equals("log1"),
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "it is stopped"));
     DrainWorkflow.Result first = drain("a0", null);
     assertThat(first.moved()).containsExactlyInAnyOrder("vol0", "log0");
     assertThat(first.failed()).containsOnlyKeys("log1");
@@ -81,7 +82,7 @@ class DrainRunsIT {
       group.servers.protect(record(volume).withArchive("a1"));
     group.servers.stop("a0");
     assertThat(drain("a0", null).moved()).containsExactlyInAnyOrder("log0", "log1");
-    assertThat(record("log0").copies()).isEqualTo(List.of("a1"));
+    assertThat(record("log0").allArchives()).isEqualTo(List.of("a1"));
   }
 
   /** A person accepts that only this archive has the older points. */
@@ -94,8 +95,8 @@ class DrainRunsIT {
             DrainWorkflow.Result.class);
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
-    assertThat(record("log0").copies()).isEqualTo(List.of("a1"));
-    assertThat(record("vol0").copies()).isEqualTo(List.of("a1"));
+    assertThat(record("log0").allArchives()).isEqualTo(List.of("a1"));
+    assertThat(record("vol0").allArchives()).isEqualTo(List.of("a1"));
   }
 
   @Test
@@ -110,7 +111,8 @@ class DrainRunsIT {
             DrainWorkflow.Result.class);
 
     assertThat(result.failed()).doesNotContainKey("log0");
-    assertThat(group.servers.recordAt("c0", "log0").orElseThrow().copies()).containsExactly("a1");
+    assertThat(group.servers.recordAt("c0", "log0").orElseThrow().allArchives())
+        .containsExactly("a1");
   }
 
   @Test
@@ -119,7 +121,7 @@ class DrainRunsIT {
     DrainWorkflow.Result result = drain("p0", null);
     assertThat(result.failed()).isEmpty();
     assertThat(result.moved()).containsExactlyInAnyOrder("log0", "log1");
-    Shipping shipping = record("log0").shipping().orElseThrow();
+    ShippingSettings shipping = record("log0").shipping().orElseThrow();
     assertThat(shipping.allProxies()).isEqualTo(List.of("p1"));
     assertThat(record("vol0").kind()).isEqualTo(VolumeKind.PLAIN);
   }

@@ -2,12 +2,12 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.activity.StepNews;
+import io.backstay.activity.ProgressUpdate;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
@@ -41,7 +41,7 @@ class FullBackupTest {
             FullBackupWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(2);
     assertThat(result.bytesRead()).isEqualTo(4 << 20);
-    assertThat(result.proof()).isEqualTo(Point.Proof.UNCHANGED);
+    assertThat(result.proof()).isEqualTo(Point.ConsistencyProof.UNCHANGED);
     assertThat(group.servers.points("vol0")).hasSize(3);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -49,7 +49,7 @@ class FullBackupTest {
   @Test
   void theStatusNamesStepPlanServerAndOperation() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started))
         .isEqualTo(
@@ -72,11 +72,11 @@ class FullBackupTest {
   @Test
   void theWebUiShowsWhatARunWaitsFor() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.status(started).operation() != null);
     String waiting = "since 2026-11-21T02:13:07Z: a0 cannot be reached";
     Instant later = Instant.parse("2100-01-01T00:00:00Z");
-    group.tell(started, new StepNews(later, 1, "1.0 MiB of 4.0 MiB", waiting));
+    group.tell(started, new ProgressUpdate(later, 1, "1.0 MiB of 4.0 MiB", waiting));
     group.until(() -> group.details(started).contains("**Waiting** " + waiting));
     assertThat(group.details(started))
         .contains("**Now:** sending vol0 from s0 to a0", "**Progress:** 1.0 MiB of 4.0 MiB");
@@ -85,24 +85,24 @@ class FullBackupTest {
   /** Rule F3: the failure names the existing volumes, and the run reserved nothing. */
   @Test
   void anUnknownVolumeIsRefusedWithTheKnownNames() throws Exception {
-    Refusal refusal = group.refused(new FullBackupWorkflow.Input("vol7", null, null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
-    assertThat(refusal.found()).isEqualTo("volumes vol0");
-    assertThat(group.servers.journal()).doesNotContain("c0 Reserve");
+    ErrorInfo error = group.refused(new FullBackupWorkflow.Input("vol7", null, null));
+    assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
+    assertThat(error.found()).isEqualTo("volumes vol0");
+    assertThat(group.servers.journal()).doesNotContain("c0 ReserveVolume");
   }
 
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    Refusal refusal = group.refused(new FullBackupWorkflow.Input("vol0", null, "a7"));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
-    assertThat(refusal.found()).isEqualTo("a0");
+    ErrorInfo error = group.refused(new FullBackupWorkflow.Input("vol0", null, "a7"));
+    assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
+    assertThat(error.found()).isEqualTo("a0");
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   /** Rule K4: a server's refusal ends the run with the same code, and the volume is released. */
   @ParameterizedTest
   @EnumSource(
-      value = RefusalCode.class,
+      value = ErrorCode.class,
       names = {
         "SOURCE_CHANGED",
         "SOURCE_TOO_SMALL",
@@ -110,9 +110,9 @@ class FullBackupTest {
         "INPUT_MISMATCH",
         "WRONG_GROUP"
       })
-  void aRefusalByTheStorageEndsTheRun(RefusalCode code) throws Exception {
-    Refusal given = new Refusal(code, "no", "back up", "a change", "look");
-    group.servers.refuse((server, command) -> command instanceof Command.Start, given);
+  void aRefusalByTheStorageEndsTheRun(ErrorCode code) throws Exception {
+    ErrorInfo given = new ErrorInfo(code, "no", "back up", "a change", "look");
+    group.servers.refuse((server, command) -> command instanceof Command.StartOperation, given);
     assertThat(group.refused(INPUT)).isEqualTo(given);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -124,13 +124,13 @@ class FullBackupTest {
   @Test
   void aRetryableRefusalIsRetried() throws Exception {
     group.servers.refuse(
-        (server, command) -> command instanceof Command.Start,
-        Refusal.of(RefusalCode.NO_SPACE, "a0 is full").next("make room"));
-    Started started = group.begin(INPUT);
+        (server, command) -> command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.NO_SPACE, "a0 is full").next("make room"));
+    StartResult started = group.begin(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
-    RunDescription.Waiting waiting = describe().waiting().getFirst();
-    assertThat(waiting.activity()).isEqualTo("CarryOut");
-    assertThat(waiting.cause()).isEqualTo("a0 is full; next: make room");
+    RunDescription.RetryingActivity retryingActivity = describe().waiting().getFirst();
+    assertThat(retryingActivity.activity()).isEqualTo("ExecuteOperation");
+    assertThat(retryingActivity.cause()).isEqualTo("a0 is full; next: make room");
     group.servers.undisturbed();
     assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
@@ -138,12 +138,12 @@ class FullBackupTest {
   @Test
   void aRunWaitsForAnUnreachableStorage() throws Exception {
     group.servers.stop("s0");
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
     assertThat(describe().waiting().getFirst().toString())
-        .startsWith("CarryOut since 2026-11-21T08:00:0") // by the watcher's clock
+        .startsWith("ExecuteOperation since 2026-11-21T08:00:0") // by the watcher's clock
         .contains("s0 at h:9: connection refused");
-    assertThat(describe().waiting().getFirst().unanswered())
+    assertThat(describe().waiting().getFirst().unreachableServer())
         .hasValueSatisfying(server -> assertThat(server.server()).isEqualTo("s0"));
     group.servers.restart("s0");
     assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
@@ -161,7 +161,7 @@ class FullBackupTest {
   @Test
   void aParkedOperationIsRestarted() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.servers.park();
     group.until(() -> group.servers.operations("s0").containsValue(State.RUNNING));
@@ -173,21 +173,22 @@ class FullBackupTest {
   @Test
   void aSupersededRunUndoesNothing() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     long epoch = group.servers.reservations().getFirst().epoch();
     group.servers.call(
         "c0",
-        new Command.Reserve(
+        new Command.ReserveVolume(
             "vol0", OperationKind.FULL_BACKUP, "other", "run9", "hash", Optional.of(epoch)));
     group.servers.call(
         "s0",
-        new Command.Start(
+        new Command.StartOperation(
             "run9/full-backup", "vol0", epoch + 1, new Work.FullBackup("a0", "h:3", 0)));
-    Outcome.Failed failed = (Outcome.Failed) group.end(started);
-    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.SUPERSEDED);
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(started);
+    assertThat(failed.error().code()).isEqualTo(ErrorCode.SUPERSEDED);
     assertThat(failed.exitCode()).isEqualTo(7);
-    assertThat(group.servers.journal()).doesNotContain("s0 Cancel", "c0 Release");
+    assertThat(group.servers.journal())
+        .doesNotContain("s0 CancelOperation", "c0 ReleaseReservation");
     assertThat(group.servers.reservations().getFirst().workflowId()).isEqualTo("other");
     assertThat(group.servers.operations("s0")).containsEntry("run9/full-backup", State.RUNNING);
   }
@@ -196,11 +197,11 @@ class FullBackupTest {
   @Test
   void aHeldVolumeIsLeftToItsHolder() throws Exception {
     group.servers.holdStill();
-    Started first = group.startRaw("FullBackup", "someone-elses-id", "{\"volume\":\"vol0\"}");
+    StartResult first = group.startRaw("FullBackup", "someone-elses-id", "{\"volume\":\"vol0\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
-    Started second = group.startRaw("FullBackup", "another", "{\"volume\":\"vol0\"}");
-    Outcome.Failed failed = (Outcome.Failed) group.end(second);
-    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
+    StartResult second = group.startRaw("FullBackup", "another", "{\"volume\":\"vol0\"}");
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(second);
+    assertThat(failed.error().code()).isEqualTo(ErrorCode.ALREADY_RUNNING);
     assertThat(failed.holder().map(Reservation::workflowId)).contains("someone-elses-id");
     group.servers.resume();
     assertThat(group.completed(first, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
@@ -229,7 +230,7 @@ class FullBackupTest {
   @Test
   void aFifteenMinuteStallRaisesAnAlarmThatClearsOnProgress() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.time.jump(Duration.ofMinutes(16));
     group.until(() -> group.status(started).alarm() != null);
@@ -253,11 +254,11 @@ class FullBackupTest {
   @Test
   void theWaitForAnUnreachableCatalogCountsFromTheFirstRequest() throws Exception {
     group.servers.stop("c0");
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
-    RunDescription.Waiting waiting = describe().waiting().getFirst();
-    assertThat(waiting.activity()).isEqualTo("Reserve");
-    assertThat(waiting.since()).isBetween(describe().row().started(), Instant.now());
+    RunDescription.RetryingActivity retryingActivity = describe().waiting().getFirst();
+    assertThat(retryingActivity.activity()).isEqualTo("Reserve");
+    assertThat(retryingActivity.since()).isBetween(describe().row().started(), Instant.now());
     group.servers.restart("c0");
     assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
@@ -265,7 +266,7 @@ class FullBackupTest {
   @Test
   void theStorageHandlesTheWaitForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     assertThat(describe().waiting()).isEmpty();
     group.servers.restart("a0");

@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -16,7 +16,7 @@ final class GroupAtRealTemporal implements AutoCloseable {
   final QuickTime time = new QuickTime();
   final MemoryServers servers = new MemoryServers(time);
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
-  final Runs runs;
+  final TemporalRunClient runs;
   private final WorkerSettings settings;
   private BackstayWorker worker;
 
@@ -29,9 +29,9 @@ final class GroupAtRealTemporal implements AutoCloseable {
     this(temporal.access(), namespace, id);
   }
 
-  GroupAtRealTemporal(TemporalAccess access, String namespace, String id) {
+  GroupAtRealTemporal(TemporalClientConfig access, String namespace, String id) {
     settings = WorkerSettings.of(access, namespace, id);
-    runs = Runs.connect(access, namespace, id, Time.system());
+    runs = TemporalRunClient.connect(access, namespace, id, Env.system());
     servers.protect("vol0", 2);
   }
 
@@ -41,10 +41,10 @@ final class GroupAtRealTemporal implements AutoCloseable {
   }
 
   /** Starts a worker that connects with this access. */
-  static GroupAtRealTemporal start(TemporalAccess access, String namespace) {
+  static GroupAtRealTemporal start(TemporalClientConfig access, String namespace) {
     GroupAtRealTemporal group = new GroupAtRealTemporal(access, namespace, namespace);
     group.startWorker();
-    group.until(() -> group.worker().trouble().isEmpty());
+    group.until(() -> group.worker().error().isEmpty());
     return group;
   }
 
@@ -65,8 +65,8 @@ final class GroupAtRealTemporal implements AutoCloseable {
   }
 
   /** Like the command line, it continues to wait while Temporal is temporarily unreachable. */
-  Outcome await(RunKey run) {
-    AtomicReference<Outcome> outcome = new AtomicReference<>();
+  RunOutcome await(RunKey run) {
+    AtomicReference<RunOutcome> outcome = new AtomicReference<>();
     until(() -> {
       try {
         runs.await(run, Duration.ofSeconds(1)).ifPresent(outcome::set);

@@ -3,9 +3,9 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers.Interruption;
-import io.backstay.model.Exclusion;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
 import io.backstay.twin.Sample;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.HashBackupWorkflow;
@@ -103,12 +103,12 @@ class InterruptionIT {
           .isTrue();
     }
 
-    Outcome run() throws UnreachableException, RefusedException {
+    RunOutcome run() throws UnreachableException, BackstayException {
       return group.await(group.begin(scenario.input()));
     }
 
-    void assertDone(Outcome outcome) {
-      assertThat(outcome).as(name).isInstanceOf(Outcome.Completed.class);
+    void assertDone(RunOutcome outcome) {
+      assertThat(outcome).as(name).isInstanceOf(RunOutcome.Completed.class);
       assertDone();
     }
 
@@ -119,7 +119,7 @@ class InterruptionIT {
     }
 
     /** The target of a restore is no longer empty, so the next restore uses another one. */
-    Outcome again() throws UnreachableException, RefusedException {
+    RunOutcome again() throws UnreachableException, BackstayException {
       RunInput<?> input =
           scenario.input() instanceof RestoreWorkflow.Input restore
               ? new RestoreWorkflow.Input(
@@ -131,7 +131,7 @@ class InterruptionIT {
     void cancel() throws UnreachableException {
       try {
         group.cancel(scenario.input().workflowId());
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         throw new AssertionError(e);
       }
     }
@@ -141,20 +141,21 @@ class InterruptionIT {
     }
 
     void assertNothingWasCancelled() {
-      assertThat(group.servers.journal()).as(name).noneMatch(call -> call.endsWith(" Cancel"));
+      assertThat(group.servers.journal())
+          .as(name)
+          .noneMatch(call -> call.endsWith(" CancelOperation"));
     }
 
     /** The next run did the work, or found nothing left to do. */
-    void assertRepaired(Outcome next) {
-      if (!(next instanceof Outcome.Failed failed)) {
+    void assertRepaired(RunOutcome next) {
+      if (!(next instanceof RunOutcome.Failed failed)) {
         assertDone(next);
         return;
       }
       assertThat(scenario.done().test(group.servers)).as("%s: %s", name, failed).isTrue();
-      assertThat(failed.refusal().code())
+      assertThat(failed.error().code())
           .as(name)
-          .isIn(
-              RefusalCode.ALREADY_EXISTS, RefusalCode.UNKNOWN_VOLUME, RefusalCode.POINT_NOT_FOUND);
+          .isIn(ErrorCode.ALREADY_EXISTS, ErrorCode.UNKNOWN_VOLUME, ErrorCode.POINT_NOT_FOUND);
       assertThat(group.servers.reservations()).as(name).isEmpty();
     }
 
@@ -172,9 +173,9 @@ class InterruptionIT {
       // Its hash backup outlives the run, so the count would depend on timing.
       if (scenario.equals(Scenario.RESTORE_SOURCE))
         attempt.group.await(
-            new Started(
+            new StartResult(
                 new RunKey(new HashBackupWorkflow.Input("log0", null, null).workflowId(), ""),
-                Started.How.STARTED,
+                StartResult.Mode.STARTED,
                 ""));
       return attempt.group.servers.calls();
     }
@@ -246,7 +247,7 @@ class InterruptionIT {
         (attempt, call, moment) -> {
           TestGroup.TestWorker first = attempt.group.startWorker();
           CountDownLatch dead = attempt.killAt(call, moment, () -> first);
-          Started started = attempt.group.begin(attempt.scenario.input());
+          StartResult started = attempt.group.begin(attempt.scenario.input());
           attempt.awaitInterruption(dead);
           attempt.group.startWorker();
           attempt.assertDone(attempt.group.await(started));
@@ -263,9 +264,9 @@ class InterruptionIT {
         (attempt, call, moment) -> {
           CompletableFuture<TestGroup.TestWorker> first = new CompletableFuture<>();
           CountDownLatch dead = attempt.killAt(call, moment, first::join);
-          Started started = attempt.group.begin(attempt.scenario.input());
+          StartResult started = attempt.group.begin(attempt.scenario.input());
           // As the command line does. Otherwise, a busy worker might record the run too late.
-          attempt.group.runs.keep(started.run(), attempt.group.servers.unobserved());
+          attempt.group.runs.recordInCatalog(started.run(), attempt.group.servers.unobserved());
           first.complete(attempt.group.startRecordingWorker());
           attempt.awaitInterruption(dead);
           try (TestGroup next = attempt.group.inEmptyTemporal()) {
@@ -274,7 +275,7 @@ class InterruptionIT {
         });
   }
 
-  private static void assertContinues(Attempt attempt, Started lost, TestGroup next)
+  private static void assertContinues(Attempt attempt, StartResult lost, TestGroup next)
       throws Exception {
     String original = lost.run().runId();
     boolean hasChildren = Scenario.WITH_CHILDREN.contains(attempt.scenario);
@@ -282,7 +283,7 @@ class InterruptionIT {
     if (hasChildren) next.servers.expireHolds();
     // A run that destroys data ends in the catalog before it ends in Temporal (rule K11).
     boolean hasEnded = next.servers.endedRuns().contains(original);
-    OpenRuns open = next.openRuns();
+    OpenRunReconciler open = next.openRuns();
     open.releaseOrphans();
     open.reconcile();
     // Real servers fetch changed volume records from the catalog, and a restarted drain relies on
@@ -291,10 +292,10 @@ class InterruptionIT {
       List.of("log0", "vol0").forEach(next.servers::spreadRecord);
     next.startRecordingWorker();
     if (hasEnded) {
-      assertThat(next.runs.last(lost.run().workflowId())).as(attempt.name).isEmpty();
+      assertThat(next.runs.findLatestEntry(lost.run().workflowId())).as(attempt.name).isEmpty();
       attempt.assertDone();
     } else {
-      Outcome outcome = next.awaitRestarted(lost);
+      RunOutcome outcome = next.awaitRestarted(lost);
       open.reconcile();
       // A recovery waits for a restore point that is still on its way to the archive. The in-memory
       // servers do not report such a point, so the test delivers it.
@@ -332,7 +333,7 @@ class InterruptionIT {
    */
   @Test
   void aCancelAtAnyStepLeavesASteadyGroup() throws Exception {
-    Queue<Outcome> outcomes = new ConcurrentLinkedQueue<>();
+    Queue<RunOutcome> outcomes = new ConcurrentLinkedQueue<>();
     // The test server loses a cancellation while a child starts: see RealTemporalIT.
     List<Scenario> alone =
         Scenario.ALL.stream()
@@ -344,21 +345,21 @@ class InterruptionIT {
         (attempt, call, moment) -> {
           attempt.group.startWorker();
           attempt.interruptAt(call, moment, (_, _, _) -> attempt.cancel());
-          Outcome outcome = attempt.run();
+          RunOutcome outcome = attempt.run();
           outcomes.add(outcome);
           assertThat(attempt.group.servers.isSteady()).as(attempt.name + " is steady").isTrue();
-          if (outcome instanceof Outcome.Completed) {
+          if (outcome instanceof RunOutcome.Completed) {
             attempt.assertDone(outcome);
             return;
           }
-          assertThat(outcome).as(attempt.name).isInstanceOf(Outcome.Cancelled.class);
+          assertThat(outcome).as(attempt.name).isInstanceOf(RunOutcome.Cancelled.class);
           boolean done = attempt.scenario.done().test(attempt.group.servers);
           assertThat(done || attempt.scenario.undone().test(attempt.group.servers))
               .as(attempt.name + " is done or undone")
               .isTrue();
           attempt.assertRepaired(attempt.again());
         });
-    assertThat(outcomes).hasAtLeastOneElementOfType(Outcome.Cancelled.class);
+    assertThat(outcomes).hasAtLeastOneElementOfType(RunOutcome.Cancelled.class);
   }
 
   /** Rule K2: the next start supersedes anything left by a terminated run. */
@@ -366,7 +367,7 @@ class InterruptionIT {
   void aTerminationAtAnyStepIsRepairedByTheNextStart() throws Exception {
     List<Scenario> reserving =
         Scenario.ALL.stream()
-            .filter(scenario -> Exclusion.reserves(scenario.input().kindOfRun()))
+            .filter(scenario -> ConcurrencyRules.needsReservation(scenario.input().operationKind()))
             .filter(scenario -> !Scenario.WITH_CHILDREN.contains(scenario))
             .toList(); // the other reservations expire
     tryEverywhere(
@@ -382,9 +383,9 @@ class InterruptionIT {
                 attempt.terminate();
                 reached.countDown();
               });
-          Started started = attempt.group.begin(attempt.scenario.input());
+          StartResult started = attempt.group.begin(attempt.scenario.input());
           attempt.awaitInterruption(reached);
-          assertThat(attempt.group.await(started)).isInstanceOf(Outcome.Terminated.class);
+          assertThat(attempt.group.await(started)).isInstanceOf(RunOutcome.Terminated.class);
           attempt.assertRepaired(attempt.again());
         });
   }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.SerializationConfig;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import io.backstay.diagnosis.Problem;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
@@ -44,7 +44,7 @@ class LastingNamesTest {
     RunType.ALL.forEach(type -> now.putAll(workflow(type)));
     for (Scenario one : Scenario.ALL) now.put("input " + one, Set.of(one.input().inputHash()));
     now.put("operations", words(OperationKind.values()));
-    now.put("refusals", words(RefusalCode.values()));
+    now.put("refusals", words(ErrorCode.values()));
     now.put("findings", words(Problem.Kind.values()));
     Path file =
         Path.of(System.getProperty("backstay.root", ".."))
@@ -84,9 +84,9 @@ class LastingNamesTest {
 
   /** The names of a sealed type's cases in JSON and CBOR. */
   private static Set<String> cases(Class<?> sealed) {
-    SerializationConfig config = Cbor.json().getSerializationConfig();
+    SerializationConfig config = Cbor.jsonMapper().getSerializationConfig();
     return sorted(
-        Cbor.json()
+        Cbor.jsonMapper()
             .getSubtypeResolver()
             .collectAndResolveSubtypesByClass(
                 config, config.introspectClassAnnotations(sealed).getClassInfo())
@@ -118,7 +118,7 @@ class LastingNamesTest {
   }
 
   private static Set<String> words(Enum<?>... values) {
-    return sorted(Arrays.stream(values).map(one -> Cbor.json().valueToTree(one).asText()));
+    return sorted(Arrays.stream(values).map(one -> Cbor.jsonMapper().valueToTree(one).asText()));
   }
 
   private static Set<String> sorted(Stream<String> names) {

@@ -2,10 +2,10 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -100,12 +100,12 @@ class LoggedRunsIT {
     RunKey second = group.runs.find("replicate/log0/a1");
     assertThat(second).isNotEqualTo(first);
     group.servers.restart("a1");
-    AtomicReference<Outcome> outcome = new AtomicReference<>();
+    AtomicReference<RunOutcome> outcome = new AtomicReference<>();
     group.until(() -> ended(second, outcome));
-    assertThat(outcome.get()).isInstanceOf(Outcome.Completed.class);
+    assertThat(outcome.get()).isInstanceOf(RunOutcome.Completed.class);
   }
 
-  private boolean ended(RunKey run, AtomicReference<Outcome> outcome) {
+  private boolean ended(RunKey run, AtomicReference<RunOutcome> outcome) {
     try {
       group.runs.await(run, Duration.ofSeconds(1)).ifPresent(outcome::set);
       return outcome.get() != null;
@@ -121,18 +121,18 @@ class LoggedRunsIT {
   @Test
   void eachRequestCreatesItsOwnSnapshot() throws Exception {
     group.servers.stop("a0");
-    Started first = group.begin(snapshot(null, "r1"));
+    StartResult first = group.begin(snapshot(null, "r1"));
     group.until(() -> waitsForTheArchive(first));
-    Started second = group.begin(snapshot(null, "r2"));
-    assertThat(second.how()).isEqualTo(Started.How.STARTED);
-    assertThat(group.begin(snapshot(null, "r1")).how()).isEqualTo(Started.How.ATTACHED);
+    StartResult second = group.begin(snapshot(null, "r2"));
+    assertThat(second.mode()).isEqualTo(StartResult.Mode.STARTED);
+    assertThat(group.begin(snapshot(null, "r1")).mode()).isEqualTo(StartResult.Mode.ATTACHED);
     group.until(() -> waitsForTheArchive(second));
     group.servers.restart("a0");
     assertThat(group.completed(first, SnapshotWorkflow.Result.class).gid()).isEqualTo(4);
     assertThat(group.completed(second, SnapshotWorkflow.Result.class).gid()).isEqualTo(5);
   }
 
-  private boolean waitsForTheArchive(Started started) {
+  private boolean waitsForTheArchive(StartResult started) {
     return group.status(started).step().startsWith("waiting until a0 can restore log0 at gid ");
   }
 
@@ -140,7 +140,7 @@ class LoggedRunsIT {
   @Test
   void aRunWaitsForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
-    Started started = group.begin(snapshot(null, null));
+    StartResult started = group.begin(snapshot(null, null));
     group.until(() -> !waits(started).isEmpty());
     assertThat(waits(started).getFirst().toString())
         .startsWith("AwaitPoint since 2026-11-21T08:00:")
@@ -150,7 +150,7 @@ class LoggedRunsIT {
     assertThat(gids()).containsExactly(0L, 1L, 2L, 3L, 4L);
   }
 
-  private List<RunDescription.Waiting> waits(Started started) {
+  private List<RunDescription.RetryingActivity> waits(StartResult started) {
     try {
       return group.runs.describe(started.run().workflowId()).waiting();
     } catch (Exception e) {
@@ -161,7 +161,7 @@ class LoggedRunsIT {
   @Test
   void theWaitEndsIfTheVolumeIsCleared() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(snapshot(null, null));
+    StartResult started = group.begin(snapshot(null, null));
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.servers.interrupt(
         (_, _, command) -> {
@@ -169,8 +169,8 @@ class LoggedRunsIT {
         },
         (_, _, _) -> {});
     group.servers.resume();
-    Outcome.Failed failed = (Outcome.Failed) group.end(started);
-    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(started);
+    assertThat(failed.error().code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 
   /**
@@ -183,7 +183,7 @@ class LoggedRunsIT {
           if (command instanceof Command.ListPoints) group.servers.holdStill();
         },
         (_, _, _) -> {});
-    Started started = group.begin(new FullBackupWorkflow.Input("log0", null, null));
+    StartResult started = group.begin(new FullBackupWorkflow.Input("log0", null, null));
     group.until(() -> waitsForTheArchive(started));
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(gids()).doesNotContain(4L);
@@ -194,11 +194,11 @@ class LoggedRunsIT {
   }
 
   /** Rule X5: in this many passes, the log is discarded after the image has been sent. */
-  private Started backUpLosing(int times) throws Exception {
+  private StartResult backUpLosing(int times) throws Exception {
     AtomicInteger passes = new AtomicInteger();
     group.servers.interrupt(
         (_, server, command) -> {
-          if (server.equals("s0") && command instanceof Command.Start)
+          if (server.equals("s0") && command instanceof Command.StartOperation)
             group.servers.beginSession("log0", passes.incrementAndGet(), 4);
           if (command instanceof Command.ListPoints && passes.get() <= times)
             group.servers.loseLog("log0", Instant.EPOCH);
@@ -218,9 +218,9 @@ class LoggedRunsIT {
 
   @Test
   void aBackupWhoseLogIsDiscardedEveryTimeFailsAndSaysSo() throws Exception {
-    Outcome.Failed failed = (Outcome.Failed) group.end(backUpLosing(9));
-    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
-    assertThat(failed.refusal().next()).isEqualTo("backstay backup full log0");
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(backUpLosing(9));
+    assertThat(failed.error().code()).isEqualTo(ErrorCode.NEVER_RESTORABLE);
+    assertThat(failed.error().next()).isEqualTo("backstay backup full log0");
     assertThat(group.servers.operations("s0")).hasSize(3);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -235,19 +235,19 @@ class LoggedRunsIT {
         },
         (_, _, _) -> {});
 
-    Refusal refusal = group.refused(snapshot(null, null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
-    assertThat(refusal.next()).isEqualTo("backstay snapshot take log0");
+    ErrorInfo error = group.refused(snapshot(null, null));
+    assertThat(error.code()).isEqualTo(ErrorCode.NEVER_RESTORABLE);
+    assertThat(error.next()).isEqualTo("backstay snapshot take log0");
   }
 
   /** Rule M2: this does not depend on the storage's answer. */
   @Test
   void aVolumeThatNoArchiveFollowsHasNoSnapshots() throws Exception {
-    Refusal given =
-        Refusal.of(RefusalCode.NOT_PROTECTED, "is not sent to an archive")
+    ErrorInfo given =
+        ErrorInfo.of(ErrorCode.NOT_PROTECTED, "is not sent to an archive")
             .attempted("take a snapshot of log0")
             .next("backstay backup full log0");
-    group.servers.refuse((_, command) -> command instanceof Command.Start, given);
+    group.servers.refuse((_, command) -> command instanceof Command.StartOperation, given);
     assertThat(group.refused(snapshot(null, null))).isEqualTo(given);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -256,8 +256,8 @@ class LoggedRunsIT {
   @Test
   void aPlainVolumeHasNoLogForASnapshot() throws Exception {
     assertThat(group.refused(new SnapshotWorkflow.Input("vol0", null, null, null)).code())
-        .isEqualTo(RefusalCode.NEEDS_LOG);
-    assertThat(group.servers.journal()).noneMatch(call -> call.endsWith(" Start"));
+        .isEqualTo(ErrorCode.NEEDS_LOG);
+    assertThat(group.servers.journal()).noneMatch(call -> call.endsWith(" StartOperation"));
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -274,7 +274,7 @@ class LoggedRunsIT {
   void anApplyMayNameATimeAndIsStrictAboutIt() throws Exception {
     Instant of2 = group.servers.points("log0").get(2).time();
     assertThat(group.refused(apply(null, of2.minusSeconds(5), null)).code())
-        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.completed(apply(null, of2, null), ApplyWorkflow.Result.class).gid())
         .isEqualTo(2);
   }
@@ -289,9 +289,9 @@ class LoggedRunsIT {
 
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
+    assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(group.refused(new MergeWorkflow.Input("log0", 0L, 3L, "a7")).code())
-        .isEqualTo(RefusalCode.UNKNOWN_SERVER);
+        .isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -299,10 +299,10 @@ class LoggedRunsIT {
   @Test
   void anApplyAndAMergeExcludeEachOther() throws Exception {
     group.servers.holdStill();
-    Started first = group.begin(apply(2L, null, null));
+    StartResult first = group.begin(apply(2L, null, null));
     group.until(() -> group.servers.operations("a0").containsValue(State.RUNNING));
-    Outcome.Failed refused = (Outcome.Failed) group.end(group.begin(merge(0, 3)));
-    assertThat(refused.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
+    RunOutcome.Failed refused = (RunOutcome.Failed) group.end(group.begin(merge(0, 3)));
+    assertThat(refused.error().code()).isEqualTo(ErrorCode.ALREADY_RUNNING);
     assertThat(refused.holder().map(holder -> holder.workflowId()))
         .isEqualTo(Optional.of("apply/log0"));
     group.servers.resume();
@@ -313,10 +313,10 @@ class LoggedRunsIT {
   @Test
   void aHeldPointFailsTheRun() throws Exception {
     group.servers.refuse(
-        (server, command) -> server.equals("a0") && command instanceof Command.Start,
-        Refusal.of(RefusalCode.HELD, "gid 1 is held"));
-    assertThat(group.refused(apply(2L, null, null)).code()).isEqualTo(RefusalCode.HELD);
-    assertThat(group.refused(merge(0, 3)).code()).isEqualTo(RefusalCode.HELD);
+        (server, command) -> server.equals("a0") && command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.HELD, "gid 1 is held"));
+    assertThat(group.refused(apply(2L, null, null)).code()).isEqualTo(ErrorCode.HELD);
+    assertThat(group.refused(merge(0, 3)).code()).isEqualTo(ErrorCode.HELD);
     assertThat(gids()).hasSize(4);
     assertThat(group.servers.isSteady()).isTrue();
   }

@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.Refusal;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import org.junit.jupiter.api.Tag;
@@ -18,12 +18,15 @@ class ManyVolumesIT {
       // This is the shortest run: a snapshot of a plain volume is refused immediately.
       var all = new ForEachVolumeWorkflow.Input("*", "Snapshot", null);
 
-      Refusal refusal = group.refused(all);
+      ErrorInfo error = group.refused(all);
 
-      assertThat(refusal.message()).isEqualTo("300 of 300 failed");
+      assertThat(error.message()).isEqualTo("300 of 300 failed");
       for (String part : new String[] {"", "/part-2"})
         assertThat(
-                Cbor.json().readTree(group.history(all.workflowId() + part)).path("events").size())
+                Cbor.jsonMapper()
+                    .readTree(group.history(all.workflowId() + part))
+                    .path("events")
+                    .size())
             .isLessThan(3000);
     }
   }

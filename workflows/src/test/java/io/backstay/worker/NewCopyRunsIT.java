@@ -2,22 +2,22 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import io.backstay.twin.ManualTime;
 import io.backstay.wire.Command;
-import io.backstay.wire.NewCopyFacts;
-import io.backstay.wire.NewCopyFacts.Reason;
+import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaRepairInfo.Reason;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
-import io.backstay.workflow.placement.NewCopyChoice;
+import io.backstay.workflow.placement.NewCopyPolicy;
 import io.backstay.workflow.placement.NewCopyWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -37,19 +37,19 @@ class NewCopyRunsIT {
   @AutoClose private final TestGroup group = TestGroup.start();
 
   /** The worker's own clock, on which the runs end now. */
-  private final ManualTime clock = new ManualTime(Time.system().now(), 1);
+  private final ManualTime clock = new ManualTime(Env.system().now(), 1);
 
-  private AutomaticCopies repair = newWorker();
+  private NewCopyScheduler repair = newWorker();
 
-  private AutomaticCopies newWorker() {
-    Time time =
-        new OtherTime(clock) {
+  private NewCopyScheduler newWorker() {
+    Env env =
+        new ForwardingEnv(clock) {
           @Override
-          public Gate gate() {
-            return Time.system().gate();
+          public WakeSignal newSignal() {
+            return Env.system().newSignal();
           }
         };
-    return new AutomaticCopies(group.servers, group.runs, new SimpleMeterRegistry(), time);
+    return new NewCopyScheduler(group.servers, group.runs, new SimpleMeterRegistry(), env);
   }
 
   @BeforeEach
@@ -60,7 +60,7 @@ class NewCopyRunsIT {
     group.servers.protect(record("vol0").withReplica("a1"));
   }
 
-  private ProtectionRecord record(String volume) {
+  private VolumeRecord record(String volume) {
     return group.servers.recordAt("c0", volume).orElseThrow();
   }
 
@@ -70,17 +70,17 @@ class NewCopyRunsIT {
   }
 
   private void optIn(String volumes, Duration delay) throws Exception {
-    var often = new ScheduleRecord.When.Every(HOUR);
-    new CatalogSchedules(group.servers)
+    var often = new ScheduleRecord.Recurrence.Every(HOUR);
+    new CatalogScheduleStore(group.servers)
         .write(
             new ScheduleRecord("p", 0, volumes, "HashBackup", Map.of(), often, false, clock.now())
                 .withRepairAfter(Optional.of(delay)));
   }
 
-  private NewCopyFacts lookAfter(Duration duration) throws Exception {
+  private ReplicaRepairInfo pollAfter(Duration duration) throws Exception {
     clock.advance(duration);
-    repair.look();
-    return repair.facts().orElseThrow();
+    repair.poll();
+    return repair.progress().orElseThrow();
   }
 
   private RunKey awaitAutomaticRun() throws Exception {
@@ -98,12 +98,12 @@ class NewCopyRunsIT {
 
     assertThat(record("log0").archives()).containsExactly("a0", "a1", "a2");
     assertThat(record("log0").primary()).isEqualTo("a0");
-    assertThat(record("vol0").copies()).containsExactly("a0", "a1", "a3");
+    assertThat(record("vol0").allArchives()).containsExactly("a0", "a1", "a3");
     assertThat(group.servers.isSteady()).isTrue();
 
     group.completed(
         group.runs.start(new DrainWorkflow.Input("a0", null, true)), DrainWorkflow.Result.class);
-    assertThat(record("log0").copies()).containsExactlyInAnyOrder("a1", "a2");
+    assertThat(record("log0").allArchives()).containsExactlyInAnyOrder("a1", "a2");
     assertThat(record("log0").substitutes()).isEmpty();
   }
 
@@ -117,8 +117,8 @@ class NewCopyRunsIT {
           if (record("log0").archives().contains("a2") && once.compareAndSet(false, true))
             group.terminate("new-copy/log0");
         });
-    Started first = group.runs.start(new NewCopyWorkflow.Input("log0", "a0", "a2", null));
-    assertThat(group.await(first)).isInstanceOf(Outcome.Terminated.class);
+    StartResult first = group.runs.start(new NewCopyWorkflow.Input("log0", "a0", "a2", null));
+    assertThat(group.await(first)).isInstanceOf(RunOutcome.Terminated.class);
 
     assertThat(repairNow().copied()).contains("log0");
 
@@ -133,28 +133,28 @@ class NewCopyRunsIT {
 
     assertThat(group.completed(group.runs.start(queued), NewCopyWorkflow.Result.class).copied())
         .isFalse();
-    assertThat(record("vol0").copies()).containsExactly("a0", "a1");
+    assertThat(record("vol0").allArchives()).containsExactly("a0", "a1");
   }
 
   @Test
   void theWorkerCopiesOnlyWhatAPolicyCoversAndOnlyAfterItsDelay() throws Exception {
     optIn("log*", HOUR);
-    lookAfter(Duration.ZERO);
+    pollAfter(Duration.ZERO);
     group.servers.stop("a1");
 
-    NewCopyFacts early = lookAfter(HOUR.minusSeconds(1));
-    assertThat(early.down()).extracting(NewCopyFacts.Down::server).containsExactly("a1");
+    ReplicaRepairInfo early = pollAfter(HOUR.minusSeconds(1));
+    assertThat(early.down()).extracting(ReplicaRepairInfo.DownServer::server).containsExactly("a1");
     assertThat(early.waiting())
-        .extracting(NewCopyFacts.Waiting::reason)
+        .extracting(ReplicaRepairInfo.WaitingVolumes::reason)
         .containsExactly(Reason.NO_POLICY, Reason.DELAY);
-    assertThat(group.runs.last(AUTOMATIC)).isEmpty();
+    assertThat(group.runs.findLatestEntry(AUTOMATIC)).isEmpty();
 
-    assertThat(lookAfter(Duration.ofSeconds(1)).queued()).isOne();
+    assertThat(pollAfter(Duration.ofSeconds(1)).queued()).isOne();
     RunKey run = awaitAutomaticRun();
 
     repair = newWorker();
-    lookAfter(Duration.ZERO);
-    assertThat(lookAfter(HOUR.multipliedBy(9)).completed()).isOne();
+    pollAfter(Duration.ZERO);
+    assertThat(pollAfter(HOUR.multipliedBy(9)).completed()).isOne();
     assertThat(group.runs.find(AUTOMATIC)).as("no second run").isEqualTo(run);
     assertThat(record("log0").substitutes()).containsExactly("a2");
     assertThat(record("vol0").substitutes()).isEmpty();
@@ -163,62 +163,62 @@ class NewCopyRunsIT {
   @Test
   void onlyAnOperatorRepairsWhileMostArchivesAreAway() throws Exception {
     optIn("*", HOUR);
-    lookAfter(Duration.ZERO);
+    pollAfter(Duration.ZERO);
     List.of("a1", "a2", "a3").forEach(group.servers::stop);
 
-    assertThat(lookAfter(HOUR).waitingFor(Reason.MAJORITY_UNREACHABLE)).isEqualTo(2);
-    assertThat(group.runs.last(AUTOMATIC)).isEmpty();
+    assertThat(pollAfter(HOUR).waitingCount(Reason.MAJORITY_UNREACHABLE)).isEqualTo(2);
+    assertThat(group.runs.findLatestEntry(AUTOMATIC)).isEmpty();
     assertThat(repairNow().copied()).hasSize(2);
   }
 
   @Test
   void aFailingVolumeDoesNotStopTheOthersAndIsRetriedAfterAPause() throws Exception {
     optIn("*", Duration.ZERO);
-    lookAfter(Duration.ZERO);
+    pollAfter(Duration.ZERO);
     group.servers.stop("a1");
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start
+            command instanceof Command.StartOperation start
                 && start.volume().equals("vol0")
                 && start.work() instanceof Work.Replicate,
-        Refusal.of(RefusalCode.WRONG_STATE, "it is stopped"));
-    lookAfter(NewCopyChoice.DOWN_AFTER);
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "it is stopped"));
+    pollAfter(NewCopyPolicy.DOWN_AFTER);
     RunKey first = awaitAutomaticRun();
 
-    NewCopyFacts paused = lookAfter(Duration.ZERO);
+    ReplicaRepairInfo paused = pollAfter(Duration.ZERO);
     assertThat(paused.completed()).isOne();
     assertThat(paused.waiting().getFirst().why()).contains("it is stopped");
     assertThat(group.runs.find(AUTOMATIC)).isEqualTo(first);
 
     group.servers.undisturbed();
-    lookAfter(HOUR);
+    pollAfter(HOUR);
     awaitAutomaticRun();
-    assertThat(lookAfter(Duration.ZERO).completed()).isEqualTo(2);
-    assertThat(record("vol0").copies()).as("the same archive is used again").hasSize(3);
+    assertThat(pollAfter(Duration.ZERO).completed()).isEqualTo(2);
+    assertThat(record("vol0").allArchives()).as("the same archive is used again").hasSize(3);
   }
 
   @Test
   void aBackupThatWaitsForALostHostGivesWay() throws Exception {
     group.servers.stop("a0");
     group.servers.stop("s0");
-    Started backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
+    StartResult backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
     group.until(() -> !group.servers.reservations().isEmpty());
 
     assertThat(repairNow().copied()).containsExactlyInAnyOrder("log0", "vol0");
-    assertThat(group.await(backup)).isInstanceOf(Outcome.Terminated.class);
+    assertThat(group.await(backup)).isInstanceOf(RunOutcome.Terminated.class);
     assertThat(record("log0").replicas()).containsExactly("a2");
-    assertThat(lookAfter(Duration.ZERO).waiting()).isEmpty();
+    assertThat(pollAfter(Duration.ZERO).waiting()).isEmpty();
   }
 
   @Test
   void aBackupThatWaitsForAStorageServerOnAnotherHostIsLeftAlone() throws Exception {
     group.servers.stop("a1");
     group.servers.stop("s0");
-    Started backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
+    StartResult backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));
     group.until(() -> !group.servers.reservations().isEmpty());
 
     assertThat(repairNow().failed()).containsOnlyKeys("log0");
 
-    assertThat(group.runs.open(backup.run().workflowId())).isPresent();
+    assertThat(group.runs.findOpen(backup.run().workflowId())).isPresent();
   }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rule N10. */
 class PayloadKeyTest {
-  private final PayloadKey key = new PayloadKey(PayloadKey.secretOf(new byte[] {1}));
+  private final PayloadKey key = new PayloadKey(PayloadKey.deriveSecret(new byte[] {1}));
   private final Payload payload =
       RunPayloads.converter()
           .toPayload(new FullBackupWorkflow.Input("vol0", null, null))
@@ -21,13 +21,13 @@ class PayloadKeyTest {
     Payload encrypted = key.encrypt(payload);
     assertThat(encrypted.toString()).contains("binary/encrypted").doesNotContain("vol0");
     assertThat(key.encrypt(payload)).isNotEqualTo(encrypted);
-    assertThat(new PayloadKey(PayloadKey.secretOf(new byte[] {1})).decrypt(encrypted))
+    assertThat(new PayloadKey(PayloadKey.deriveSecret(new byte[] {1})).decrypt(encrypted))
         .isEqualTo(payload);
   }
 
   @Test
   void aDifferentKeyIsRefusedByName() {
-    PayloadKey other = new PayloadKey(PayloadKey.secretOf(new byte[] {2}));
+    PayloadKey other = new PayloadKey(PayloadKey.deriveSecret(new byte[] {2}));
     assertThatThrownBy(() -> other.decrypt(key.encrypt(payload)))
         .hasMessageContaining("was encrypted with key " + key.id())
         .hasMessageContaining("this group's key is " + other.id());

@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.twin.ManualTime;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
@@ -18,7 +18,7 @@ class PrimaryFailoverTest {
   private final TestGroup group = TestGroup.start();
   private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
   private final PrimaryFailover failover =
-      new PrimaryFailover(group.servers, PrimaryFailover.through(group.runs), clock);
+      new PrimaryFailover(group.servers, PrimaryFailover.workflowsOf(group.runs), clock);
   private final HashBackupWorkflow.Input backup = new HashBackupWorkflow.Input("vol0", null, null);
 
   @BeforeEach
@@ -36,7 +36,7 @@ class PrimaryFailoverTest {
     group.close();
   }
 
-  private ProtectionRecord record() {
+  private VolumeRecord record() {
     return group.servers.recordAt("c0", "vol0").orElseThrow();
   }
 
@@ -47,17 +47,19 @@ class PrimaryFailoverTest {
 
   @Test
   void aWaitingBackupMovesToTheOtherCopyAfterTwoMinutes() throws Exception {
-    Started waiting = group.runs.start(backup);
+    StartResult waiting = group.runs.start(backup);
     group.until(() -> !group.servers.reservations().isEmpty());
 
     checkAfter(PrimaryFailover.FAILOVER_AFTER.minusSeconds(1));
-    assertThat(group.runs.last(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
+    assertThat(
+            group.runs.findLatestEntry(
+                new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
         .isEmpty();
     checkAfter(Duration.ofSeconds(1));
 
-    assertThat(group.await(waiting)).isInstanceOf(Outcome.Terminated.class);
+    assertThat(group.await(waiting)).isInstanceOf(RunOutcome.Terminated.class);
     group.until(() -> record().primary().equals("a1"));
-    assertThat(record().copies()).containsExactly("a1", "a0");
+    assertThat(record().allArchives()).containsExactly("a1", "a0");
     assertThat(record().preferredPrimary()).contains("a0");
   }
 
@@ -67,9 +69,9 @@ class PrimaryFailoverTest {
     group.until(() -> !group.servers.reservations().isEmpty());
     checkAfter(PrimaryFailover.FAILOVER_AFTER);
     group.end(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId());
-    assertThat(group.end(backup.workflowId())).isInstanceOf(Outcome.Completed.class);
+    assertThat(group.end(backup.workflowId())).isInstanceOf(RunOutcome.Completed.class);
     group.servers.restart("a0");
-    assertThat(group.end("replicate/vol0/a0")).isInstanceOf(Outcome.Completed.class);
+    assertThat(group.end("replicate/vol0/a0")).isInstanceOf(RunOutcome.Completed.class);
     checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
 
     group.until(() -> record().primary().equals("a0"));
@@ -80,7 +82,9 @@ class PrimaryFailoverTest {
   void aVolumeThatNeedsNoBackupKeepsItsPrimary() throws Exception {
     checkAfter(Duration.ofDays(1));
 
-    assertThat(group.runs.last(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
+    assertThat(
+            group.runs.findLatestEntry(
+                new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
         .isEmpty();
   }
 }

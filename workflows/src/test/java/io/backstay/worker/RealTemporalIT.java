@@ -3,12 +3,12 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -69,7 +69,7 @@ class RealTemporalIT {
   }
 
   /** Starts a run with the temporal command line and waits for it to finish. */
-  private static Outcome started(String type, String id, String... input) throws Exception {
+  private static RunOutcome started(String type, String id, String... input) throws Exception {
     List<String> command = new ArrayList<>(List.of("workflow", "start", "--type", type));
     command.addAll(List.of("--task-queue", "backstay", "--workflow-id", id));
     command.addAll(List.of(input));
@@ -79,8 +79,8 @@ class RealTemporalIT {
 
   @Test
   void theTemporalCommandLineStartsABackupAndReadsWhatItDid() throws Exception {
-    Outcome outcome = started("FullBackup", "by-hand", "--input", "{\"volume\":\"vol0\"}");
-    assertThat(((Outcome.Completed) outcome).as(FullBackupWorkflow.Result.class).volume())
+    RunOutcome outcome = started("FullBackup", "by-hand", "--input", "{\"volume\":\"vol0\"}");
+    assertThat(((RunOutcome.Completed) outcome).resultAs(FullBackupWorkflow.Result.class).volume())
         .isEqualTo("vol0");
     assertThat(temporal("shared", "workflow", "describe", "-w", "by-hand").text())
         .contains("BackstayVolume", "\"bytesRead\":4194304", "COMPLETED");
@@ -97,24 +97,25 @@ class RealTemporalIT {
   void onlyOneRunStartsAfterAGivenRunEvenIfItHasAlreadyFinished() throws Exception {
     String id = "console/vol0/verify";
     var input = new VerifyRestoreWorkflow.Input("vol0", null);
-    Optional<RunKey> first = shared.runs.startAfter(Optional.empty(), id, input, "ann");
+    Optional<RunKey> first = shared.runs.startIfLatest(Optional.empty(), id, input, "ann");
     shared.await(first.orElseThrow());
 
-    assertThat(shared.runs.startAfter(Optional.empty(), id, input, "bob")).isEmpty();
-    assertThat(shared.runs.last(id).map(RunRow::run)).isEqualTo(first);
-    shared.await(shared.runs.startAfter(first, id, input, "bob").orElseThrow());
+    assertThat(shared.runs.startIfLatest(Optional.empty(), id, input, "bob")).isEmpty();
+    assertThat(shared.runs.findLatestEntry(id).map(RunListEntry::run)).isEqualTo(first);
+    shared.await(shared.runs.startIfLatest(first, id, input, "bob").orElseThrow());
   }
 
   /** Rule N10. */
   @Test
   void nothingStartsOnATemporalServerThatTheGroupHasLeft() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "leaving")) {
-      group.runs.leave(group.servers);
+      group.runs.leaveNamespace(group.servers);
       assertThatThrownBy(() -> group.runs.start(INPUT))
-          .isInstanceOf(RefusedException.class)
+          .isInstanceOf(BackstayException.class)
           .hasMessageContaining("has moved to another Temporal server");
-      group.runs.arrive();
-      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+      group.runs.prepareNamespace();
+      assertThat(group.await(group.runs.start(INPUT).run()))
+          .isInstanceOf(RunOutcome.Completed.class);
     }
   }
 
@@ -123,62 +124,70 @@ class RealTemporalIT {
   void aCheckSaysWhatATemporalServerLacks() {
     Path authority = Path.of("ca.crt");
     try (GroupAtRealTemporal _ = GroupAtRealTemporal.start(temporal, "checked");
-        TemporalCheck check =
-            new TemporalCheck(temporal.access(), "checked", "checked", authority);
-        TemporalCheck other = new TemporalCheck(temporal.access(), "checked", "other", authority);
-        TemporalCheck none = new TemporalCheck(temporal.access(), "none", "none", authority)) {
-      assertThat(check.run()).hasSize(6).allMatch(TemporalCheck.Finding::isGood);
+        TemporalValidator check =
+            new TemporalValidator(temporal.access(), "checked", "checked", authority);
+        TemporalValidator other =
+            new TemporalValidator(temporal.access(), "checked", "other", authority);
+        TemporalValidator none =
+            new TemporalValidator(temporal.access(), "none", "none", authority)) {
+      assertThat(check.run()).hasSize(6).allMatch(TemporalValidator.Finding::isOk);
       assertThat(other.run().get(2).found()).contains("belongs to group checked");
-      assertThat(none.run()).hasSize(3).last().matches(finding -> !finding.isGood());
+      assertThat(none.run()).hasSize(3).last().matches(finding -> !finding.isOk());
     }
   }
 
   /** Rule N10. */
   @Test
   void theOperatorsOfATemporalServerCannotReadEncryptedPayloads() throws Exception {
-    TemporalAccess access = temporal.access().with(new PayloadKey(PayloadKey.secretOf(KEY)));
+    TemporalClientConfig access =
+        temporal.access().withPayloadKey(new PayloadKey(PayloadKey.deriveSecret(KEY)));
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(access, "encrypted");
         GroupAtRealTemporal without = new GroupAtRealTemporal(temporal, "encrypted")) {
       RunKey done = group.runs.start(INPUT).run();
       assertThat(
-              ((Outcome.Completed) group.await(done)).as(FullBackupWorkflow.Result.class).volume())
+              ((RunOutcome.Completed) group.await(done))
+                  .resultAs(FullBackupWorkflow.Result.class)
+                  .volume())
           .isEqualTo("vol0");
       assertThat(stored("encrypted", done)).contains("binary/encrypted").doesNotContain("vol0");
       assertThat(group.runs.describe(RUN).input().path("volume").asText()).isEqualTo("vol0");
-      assertThat(group.runs.list(Optional.of("vol0"), Runs.Which.ALL, 5)).hasSize(1);
+      assertThat(group.runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))
+          .hasSize(1);
 
       RunKey many =
           group.runs.start(new ForEachVolumeWorkflow.Input("vol0,none", "Snapshot", null)).run();
-      assertThat(((Outcome.Failed) group.await(many)).refusal().found())
+      assertThat(((RunOutcome.Failed) group.await(many)).error().found())
           .contains("vol0: a plain volume has no log");
       assertThat(stored("encrypted", many)).doesNotContain("has no log");
 
       group.servers.protectLogged("log0", 4);
       group.servers.loseSource("log0");
       RunKey asking = group.runs.start(new RecoverWorkflow.Input("log0", "0s")).run();
-      Recoveries recoveries = new Recoveries(group.runs);
+      RecoveryApprovalClient recoveries = new RecoveryApprovalClient(group.runs);
       group.until(() -> question(recoveries).isPresent());
       assertThatThrownBy(() ->
               group
                   .runs
                   .stub(asking)
-                  .update("answer", Void.class, new RecoverWorkflow.Answer("another", true)))
+                  .update(
+                      "answer", Void.class, new RecoverWorkflow.ApprovalResponse("another", true)))
           .cause()
           .hasMessageContaining("not the recovery's pending question");
-      recoveries.refuse(question(recoveries).orElseThrow());
-      assertThat(group.await(asking)).isInstanceOf(Outcome.Failed.class);
+      recoveries.reject(question(recoveries).orElseThrow());
+      assertThat(group.await(asking)).isInstanceOf(RunOutcome.Failed.class);
       assertThat(stored("encrypted", asking)).doesNotContain("log0", "RestoreSource");
 
       assertThatThrownBy(() -> without.runs.start(INPUT))
-          .isInstanceOf(RefusedException.class)
+          .isInstanceOf(BackstayException.class)
           .hasMessageContaining("belongs to another Backstay group");
     }
   }
 
-  private static Optional<RecoverWorkflow.Question> question(Recoveries recoveries) {
+  private static Optional<RecoverWorkflow.ApprovalRequest> question(
+      RecoveryApprovalClient recoveries) {
     try {
-      return recoveries.question("log0");
-    } catch (UnreachableException | RefusedException e) {
+      return recoveries.pendingRequest("log0");
+    } catch (UnreachableException | BackstayException e) {
       throw new AssertionError(e);
     }
   }
@@ -186,7 +195,7 @@ class RealTemporalIT {
   /** Everything that the server stores about a run, except the id and the search attributes. */
   private static String stored(String namespace, RunKey run) {
     WorkflowServiceStubs stubs =
-        WorkflowServiceStubs.newServiceStubs(temporal.access().stubs().build());
+        WorkflowServiceStubs.newServiceStubs(temporal.access().stubOptions().build());
     try {
       return stubs
           .blockingStub()
@@ -217,10 +226,10 @@ class RealTemporalIT {
   void aFailedRunThatIsResetAfterItsCauseWasRemovedCompletes() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repeated")) {
       group.servers.holdStill();
-      Started first = group.runs.start(INPUT);
+      StartResult first = group.runs.start(INPUT);
       group.until(() -> group.servers.operations("s0").size() == 1);
-      group.servers.refuseOperations(Refusal.of(RefusalCode.SOURCE_TOO_SMALL, "the disk is gone"));
-      assertThat(group.await(first.run())).isInstanceOf(Outcome.Failed.class);
+      group.servers.refuseOperations(ErrorInfo.of(ErrorCode.SOURCE_TOO_SMALL, "the disk is gone"));
+      assertThat(group.await(first.run())).isInstanceOf(RunOutcome.Failed.class);
       group.servers.resume();
       temporal(
           "repeated",
@@ -232,7 +241,7 @@ class RealTemporalIT {
           "FirstWorkflowTask",
           "--reason",
           "the disk is back");
-      assertThat(group.await(group.runs.find(RUN))).isInstanceOf(Outcome.Completed.class);
+      assertThat(group.await(group.runs.find(RUN))).isInstanceOf(RunOutcome.Completed.class);
       assertThat(group.servers.points("vol0")).hasSize(3);
     }
   }
@@ -243,12 +252,13 @@ class RealTemporalIT {
     try (GroupAtRealTemporal owner = GroupAtRealTemporal.start(temporal, "owned");
         GroupAtRealTemporal other = new GroupAtRealTemporal(temporal, "owned", "g2")) {
       other.startWorker();
-      other.until(() -> other.worker().trouble().orElse("").contains("belongs to another"));
+      other.until(() -> other.worker().error().orElse("").contains("belongs to another"));
       assertThatThrownBy(() -> other.runs.start(INPUT))
           .isInstanceOfSatisfying(
-              RefusedException.class,
-              e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.WRONG_GROUP));
-      assertThat(owner.await(owner.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+              BackstayException.class,
+              e -> assertThat(e.error().code()).isEqualTo(ErrorCode.WRONG_GROUP));
+      assertThat(owner.await(owner.runs.start(INPUT).run()))
+          .isInstanceOf(RunOutcome.Completed.class);
       assertThat(other.servers.journal()).isEmpty();
     }
   }
@@ -257,14 +267,14 @@ class RealTemporalIT {
   @Test
   void aRunWithManyNamesFailsWithOurOwnMessage() throws Exception {
     String names = "none-" + "of-these-volumes-exists,".repeat(200);
-    Outcome.Failed failed =
-        (Outcome.Failed)
+    RunOutcome.Failed failed =
+        (RunOutcome.Failed)
             started(
                 "ForEachVolume",
                 "many",
                 "--input",
                 "{\"volumes\":\"vol0,%s\",\"run\":\"Snapshot\"}".formatted(names));
-    assertThat(failed.refusal().found()).contains("vol0: a plain volume has no log");
+    assertThat(failed.error().found()).contains("vol0: a plain volume has no log");
   }
 
   /** Temporal's test server loses a cancellation while a child workflow starts (rule S1). */
@@ -278,11 +288,12 @@ class RealTemporalIT {
           group.runs.start(new ForEachVolumeWorkflow.Input("vol*", "FullBackup", null)).run();
       group.until(() -> group.servers.operations("s0").size() >= operations);
       temporal(namespace, "workflow", "cancel", "-w", run.workflowId());
-      assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
+      assertThat(group.await(run)).isInstanceOf(RunOutcome.Cancelled.class);
       assertThat(group.servers.operations("s0").values()).doesNotContain(State.RUNNING);
       assertThat(group.servers.isSteady()).isTrue();
       group.servers.resume();
-      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+      assertThat(group.await(group.runs.start(INPUT).run()))
+          .isInstanceOf(RunOutcome.Completed.class);
     }
   }
 
@@ -293,10 +304,11 @@ class RealTemporalIT {
       group.servers.addArchive("a1");
       group.servers.holdStill();
       RunKey run = group.runs.start(Scenario.DRAIN.input()).run();
-      group.until(() -> group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));
+      group.until(() ->
+          group.servers.journal().stream().anyMatch(call -> call.endsWith(" StartOperation")));
       temporal("drain", "workflow", "cancel", "-w", run.workflowId());
 
-      assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
+      assertThat(group.await(run)).isInstanceOf(RunOutcome.Cancelled.class);
       String history = temporal("drain", "workflow", "show", "-w", run.workflowId()).text();
       assertThat(history.lines().filter(line -> line.contains("ChildWorkflowExecutionCanceled")))
           .as(history)
@@ -316,14 +328,16 @@ class RealTemporalIT {
       group.servers.holdStill();
       var all = new NewCopiesWorkflow.Input(null, null);
       RunKey first = group.runs.start(all).run();
-      group.until(() ->
-          group.worker().newCopies().filter(facts -> !facts.inFlight().isEmpty()).isPresent());
+      group.until(
+          () -> group.worker().newCopies().filter(info -> !info.inFlight().isEmpty()).isPresent());
 
       group.servers.stop("a2");
-      group.time.jump(AutomaticCopies.STALLED_AFTER);
+      group.time.jump(NewCopyScheduler.STALLED_AFTER);
 
       assertThat(
-              ((Outcome.Completed) group.await(first)).as(NewCopiesWorkflow.Result.class).failed())
+              ((RunOutcome.Completed) group.await(first))
+                  .resultAs(NewCopiesWorkflow.Result.class)
+                  .failed())
           .containsOnlyKeys("vol0");
       group.servers.resume();
       group.await(group.runs.start(all).run());
@@ -339,11 +353,11 @@ class RealTemporalIT {
       mine.kill();
       try (GroupAtRealTemporal group = new GroupAtRealTemporal(mine, "early")) {
         group.startWorker();
-        group.until(() -> group.worker().trouble().orElse("").contains("UNAVAILABLE"));
+        group.until(() -> group.worker().error().orElse("").contains("UNAVAILABLE"));
         mine.start();
-        group.until(() -> group.worker().trouble().isEmpty());
+        group.until(() -> group.worker().error().isEmpty());
         assertThat(group.await(group.runs.start(INPUT).run()))
-            .isInstanceOf(Outcome.Completed.class);
+            .isInstanceOf(RunOutcome.Completed.class);
       }
     }
   }
@@ -352,10 +366,11 @@ class RealTemporalIT {
   @Test
   @Tag("kill")
   void aSlowTemporalServerIsWaitedFor() throws Exception {
-    try (Runs late = Runs.connect(temporal.access(), "shared", "shared", Time.system());
+    try (TemporalRunClient late =
+            TemporalRunClient.connect(temporal.access(), "shared", "shared", Env.system());
         ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       temporal.signal("STOP");
-      Future<Started> started;
+      Future<StartResult> started;
       try {
         started = threads.submit(() -> late.start(INPUT));
         Thread.sleep(Duration.ofSeconds(7));
@@ -363,7 +378,7 @@ class RealTemporalIT {
       } finally {
         temporal.signal("CONT");
       }
-      assertThat(shared.await(started.get().run())).isInstanceOf(Outcome.Completed.class);
+      assertThat(shared.await(started.get().run())).isInstanceOf(RunOutcome.Completed.class);
     }
   }
 
@@ -374,7 +389,7 @@ class RealTemporalIT {
         .contains("720h0m0s");
     temporal("short", "operator", "namespace", "create", "-n", "short", "--retention", "24h");
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "short")) {
-      assertThat(group.worker().searchable()).isTrue();
+      assertThat(group.worker().isSearchable()).isTrue();
       assertThat(temporal("short", "operator", "namespace", "describe", "-n", "short").text())
           .contains("720h0m0s");
     }
@@ -389,9 +404,11 @@ class RealTemporalIT {
           "full", "operator", "search-attribute", "create", "--name", "K" + i, "--type", "Keyword");
     }
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "full")) {
-      assertThat(group.worker().searchable()).isFalse();
-      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
-      assertThat(group.runs.list(Optional.of("vol0"), Runs.Which.ALL, 5)).hasSize(1);
+      assertThat(group.worker().isSearchable()).isFalse();
+      assertThat(group.await(group.runs.start(INPUT).run()))
+          .isInstanceOf(RunOutcome.Completed.class);
+      assertThat(group.runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))
+          .hasSize(1);
     }
   }
 
@@ -416,10 +433,10 @@ class RealTemporalIT {
     }
   }
 
-  private static List<RunRow> ended(GroupAtRealTemporal group, String volume) {
+  private static List<RunListEntry> ended(GroupAtRealTemporal group, String volume) {
     try {
-      return group.runs.list(Optional.of(volume), Runs.Which.ALL, 10).stream()
-          .filter(row -> row.state() == RunRow.State.FAILED)
+      return group.runs.list(Optional.of(volume), TemporalRunClient.ListFilter.ALL, 10).stream()
+          .filter(row -> row.state() == RunListEntry.State.FAILED)
           .toList();
     } catch (UnreachableException e) {
       throw new AssertionError(e);
@@ -449,9 +466,9 @@ class RealTemporalIT {
     }
   }
 
-  private static List<RunRow> rows(GroupAtRealTemporal group) {
+  private static List<RunListEntry> rows(GroupAtRealTemporal group) {
     try {
-      return group.runs.list(Optional.empty(), Runs.Which.OPEN, 10);
+      return group.runs.list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, 10);
     } catch (UnreachableException e) {
       throw new AssertionError(e);
     }
@@ -462,19 +479,19 @@ class RealTemporalIT {
   void theTemporalCommandLineShowsWhatARunWaitsFor() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "waiting")) {
       group.servers.refuse(
-          (server, _) -> server.equals("s0"), Refusal.of(RefusalCode.NO_SPACE, "a0 is full"));
+          (server, _) -> server.equals("s0"), ErrorInfo.of(ErrorCode.NO_SPACE, "a0 is full"));
       group.runs.start(INPUT);
       group.until(() -> !waiting(group).isEmpty());
       assertThat(waiting(group).getFirst().cause()).isEqualTo("a0 is full");
       assertThat(temporal("waiting", "workflow", "describe", "-w", RUN).text())
-          .contains("CarryOut", "a0 is full");
+          .contains("ExecuteOperation", "a0 is full");
     }
   }
 
-  private static List<RunDescription.Waiting> waiting(GroupAtRealTemporal group) {
+  private static List<RunDescription.RetryingActivity> waiting(GroupAtRealTemporal group) {
     try {
       return group.runs.describe(RUN).waiting();
-    } catch (UnreachableException | RefusedException e) {
+    } catch (UnreachableException | BackstayException e) {
       throw new AssertionError(e);
     }
   }

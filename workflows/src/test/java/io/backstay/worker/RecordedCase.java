@@ -4,13 +4,13 @@ import static io.backstay.worker.Scenario.ADD_VOLUME;
 import static io.backstay.worker.Scenario.FULL_BACKUP;
 
 import io.backstay.activity.DqliteDirectories;
-import io.backstay.diagnosis.Copy;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Way;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.VolumeCopy;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
@@ -43,7 +43,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
 
   private static final List<Scenario> LOGGED = List.of(Scenario.LOGGED_BACKUP);
 
-  private static final List<Scenario> RAFT = List.of(Scenario.RECOVER_RAFT);
+  private static final List<Scenario> RAFT = List.of(Scenario.RECOVER_DQLITE);
 
   /** One run of each workflow, because the workflow's name is the file name. */
   private static final List<Scenario> EACH =
@@ -110,15 +110,21 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     group.servers.giveUpLog("log0", 7, Instant.now());
     var log =
         new Problem.Subject(
-            Optional.of("log0"), Optional.of("s0"), Optional.empty(), Optional.of(Copy.Kind.LOG));
+            Optional.of("log0"),
+            Optional.of("s0"),
+            Optional.empty(),
+            Optional.of(VolumeCopy.Kind.LOG));
     group.diagnoser =
         () ->
             List.of(
                 new Problem(
-                    Problem.Kind.LOG_OVERFLOW, log, "discarded", Remedy.harmless(Way.HASH_BACKUP)));
-    Started started = group.begin(scenario.input());
-    try (OperatorTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
-      task.complete(new OperatorActivities.Repairs(List.of("backstay up"), false, List.of()));
+                    Problem.Kind.LOG_OVERFLOW,
+                    log,
+                    "discarded",
+                    Remedy.lossless(RemedyKind.HASH_BACKUP)));
+    StartResult started = group.begin(scenario.input());
+    try (OperatorActivityTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
+      task.complete(new OperatorActivities.RepairResult(List.of("backstay up"), false, List.of()));
     }
     group.await(started);
   }
@@ -127,17 +133,17 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     group.servers.scrubFindsDamage("vol0", Instant.EPOCH);
     group.servers.interrupt(
         (_, _, command) -> {
-          if (command instanceof Command.Start) group.servers.repairDamage("vol0");
+          if (command instanceof Command.StartOperation) group.servers.repairDamage("vol0");
         },
         (_, _, _) -> {});
     group.await(group.begin(scenario.input()));
   }
 
   private interface Beginning {
-    Started of(TestGroup group, Scenario scenario) throws Exception;
+    StartResult of(TestGroup group, Scenario scenario) throws Exception;
   }
 
-  private static Started begun(TestGroup group, Scenario scenario) throws Exception {
+  private static StartResult begun(TestGroup group, Scenario scenario) throws Exception {
     return group.begin(scenario.input());
   }
 
@@ -145,25 +151,26 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
   private static Play answered(boolean approved, Beginning beginning) {
     return (group, scenario) -> {
       DqliteDirectories.in(Scenario.RAFT_NODES);
-      Started started = beginning.of(group, scenario);
-      RecoverWorkflow.Question question = group.question(scenario.input().volume());
-      Recoveries recoveries = new Recoveries(group.runs);
-      if (approved) recoveries.approve(question);
-      else recoveries.refuse(question);
+      StartResult started = beginning.of(group, scenario);
+      RecoverWorkflow.ApprovalRequest approvalRequest = group.question(scenario.input().volume());
+      RecoveryApprovalClient recoveries = new RecoveryApprovalClient(group.runs);
+      if (approved) recoveries.approve(approvalRequest);
+      else recoveries.reject(approvalRequest);
       group.await(started);
     };
   }
 
   private static void cancelledUnanswered(TestGroup group, Scenario scenario) throws Exception {
     DqliteDirectories.in(Scenario.RAFT_NODES);
-    Started started = group.begin(scenario.input());
+    StartResult started = group.begin(scenario.input());
     group.question(scenario.input().volume());
     group.cancel(scenario.input().workflowId());
     group.await(started);
   }
 
   /** Each kind of call. */
-  private static Started eachCallFailsOnce(TestGroup group, Scenario scenario) throws Exception {
+  private static StartResult eachCallFailsOnce(TestGroup group, Scenario scenario)
+      throws Exception {
     Set<String> failed = ConcurrentHashMap.newKeySet();
     group.servers.interrupt(
         (_, server, command) -> {
@@ -177,18 +184,18 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
 
   private static void refused(TestGroup group, Scenario scenario) throws Exception {
     group.servers.refuse(
-        (_, command) -> command instanceof Command.Start,
-        Refusal.of(RefusalCode.WRONG_STATE, "the volume is in another state"));
+        (_, command) -> command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume is in another state"));
     group.await(group.begin(scenario.input()));
   }
 
   private static void cancelled(TestGroup group, Scenario scenario) throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(scenario.input());
+    StartResult started = group.begin(scenario.input());
     // The test server loses a cancellation while a child starts: see RealTemporalIT.
     group.until(() ->
         isUnderWay(group.status(started))
-            && group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));
+            && group.servers.journal().stream().anyMatch(call -> call.endsWith(" StartOperation")));
     group.cancel(scenario.input().workflowId());
     group.servers.resume();
     group.await(started);
@@ -206,7 +213,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     AtomicInteger passes = new AtomicInteger();
     group.servers.interrupt(
         (_, server, command) -> {
-          if (server.equals("s0") && command instanceof Command.Start)
+          if (server.equals("s0") && command instanceof Command.StartOperation)
             group.servers.beginSession("log0", passes.incrementAndGet(), 4);
           if (command instanceof Command.ListPoints && passes.get() == 1)
             group.servers.loseLog("log0", Instant.EPOCH);
@@ -222,7 +229,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
 
   private static void parked(TestGroup group, Scenario scenario) throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(scenario.input());
+    StartResult started = group.begin(scenario.input());
     group.until(() -> group.status(started).operation() != null);
     group.time.jump(Duration.ofMinutes(31));
     group.until(() -> group.status(started).alarm() != null);
@@ -233,18 +240,18 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
 
   private static void superseded(TestGroup group, Scenario scenario) throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(scenario.input());
+    StartResult started = group.begin(scenario.input());
     group.until(() -> group.status(started).operation() != null);
     String volume = scenario.input().volume();
     long epoch = group.servers.reservations().getFirst().epoch();
     group.servers.call(
         "c0",
-        new Command.Reserve(
+        new Command.ReserveVolume(
             volume, OperationKind.FULL_BACKUP, "other", "run9", "hash", Optional.of(epoch)));
     String server = group.status(started).server();
     group.servers.refuse(
-        (name, command) -> name.equals(server) && command instanceof Command.Watch,
-        Refusal.of(RefusalCode.FENCED, "epoch %d is below %d".formatted(epoch, epoch + 1)));
+        (name, command) -> name.equals(server) && command instanceof Command.WatchOperation,
+        ErrorInfo.of(ErrorCode.FENCED, "epoch %d is below %d".formatted(epoch, epoch + 1)));
     group.await(started);
   }
 
@@ -259,9 +266,9 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     group.servers.refuse(
         (server, command) ->
             server.equals("a0")
-                && command instanceof Command.Start start
+                && command instanceof Command.StartOperation start
                 && start.work() instanceof Work.AddVolume,
-        Refusal.of(RefusalCode.WRONG_STATE, "another vol1 is here"));
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "another vol1 is here"));
     group.await(group.begin(scenario.input()));
   }
 
@@ -272,7 +279,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
           if (command instanceof Command.ListPoints) group.servers.holdStill();
         },
         (_, _, _) -> {});
-    Started started = group.begin(scenario.input());
+    StartResult started = group.begin(scenario.input());
     group.until(() -> group.status(started).step().startsWith("waiting until a0 can restore"));
     group.cancel(scenario.input().workflowId());
     group.await(started);

@@ -2,14 +2,14 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.diagnosis.Copy;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Step;
-import io.backstay.diagnosis.Way;
-import io.backstay.planning.GroupRecoveryChoice;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
+import io.backstay.diagnosis.VolumeCopy;
+import io.backstay.planning.GroupRecoveryPlanner;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -47,13 +47,16 @@ class RecoverGroupRunsIT {
     group.servers.giveUpLog(volume, 7, Instant.now());
     var subject =
         new Problem.Subject(
-            Optional.of(volume), Optional.of("s0"), Optional.empty(), Optional.of(Copy.Kind.LOG));
+            Optional.of(volume),
+            Optional.of("s0"),
+            Optional.empty(),
+            Optional.of(VolumeCopy.Kind.LOG));
     problems.add(
         new Problem(
             Problem.Kind.LOG_OVERFLOW,
             subject,
             "the log was discarded",
-            Remedy.harmless(Way.HASH_BACKUP).losing("some points")));
+            Remedy.lossless(RemedyKind.HASH_BACKUP).withLoss("some points")));
   }
 
   private static Problem down(String server) {
@@ -61,14 +64,14 @@ class RecoverGroupRunsIT {
         Problem.Kind.ARCHIVE_UNREACHABLE,
         Problem.Subject.server(server),
         "connection refused",
-        Remedy.byHand("start it"));
+        Remedy.manual("start it"));
   }
 
   /** Starts the run as the command does. */
-  private Started attend(String... commands) throws Exception {
-    Started run = group.runs.start(ALL);
-    try (OperatorTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
-      task.complete(new Repairs(List.of(commands), false, List.of()));
+  private StartResult attend(String... commands) throws Exception {
+    StartResult run = group.runs.start(ALL);
+    try (OperatorActivityTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
+      task.complete(new RepairResult(List.of(commands), false, List.of()));
     }
     return run;
   }
@@ -95,7 +98,8 @@ class RecoverGroupRunsIT {
 
     assertThat(result.recovered()).containsExactly("log0", "log1");
     for (String volume : result.recovered()) {
-      var child = new Started(group.runs.find("recover/" + volume), Started.How.ATTACHED, "");
+      var child =
+          new StartResult(group.runs.find("recover/" + volume), StartResult.Mode.ATTACHED, "");
       assertThat(result.lost())
           .contains(
               volume
@@ -138,7 +142,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.LOG_LATE,
             Problem.Subject.volumeAt("log0", "s0"),
             "refused",
-            Remedy.harmless(Way.RESEND, new Step.Kick("log0")));
+            Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log0")));
     group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
 
     assertThat(group.completed(attend(), Result.class).needsOperator()).isFalse();
@@ -151,7 +155,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.LOG_LATE,
             Problem.Subject.volumeAt("log9", "s0"),
             "refused",
-            Remedy.harmless(Way.RESEND, new Step.Kick("log9"))));
+            Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log9"))));
 
     Result result = group.completed(attend(), Result.class);
 
@@ -167,7 +171,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.POOL_REBUILDING,
             Problem.Subject.server("a9"),
             "a disk has failed",
-            Remedy.harmless(Way.REBUILD, new Step.StartRepair("a9"))));
+            Remedy.lossless(RemedyKind.REBUILD, new RemedyStep.StartRepair("a9"))));
 
     Result result = group.completed(attend(), Result.class);
 
@@ -186,9 +190,9 @@ class RecoverGroupRunsIT {
               Problem.Kind.LOG_LATE,
               Problem.Subject.volumeAt("log" + i, "s0"),
               "x".repeat(300),
-              Remedy.harmless(Way.RESEND, new Step.Kick("log" + i))));
+              Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log" + i))));
 
-    assertThat(Cbor.json().writeValueAsBytes(GroupRecoveryChoice.plan(problems)).length)
+    assertThat(Cbor.jsonMapper().writeValueAsBytes(GroupRecoveryPlanner.plan(problems)).length)
         .isLessThan(100_000);
   }
 
@@ -197,10 +201,11 @@ class RecoverGroupRunsIT {
     overflow("log0");
     group.servers.holdStill();
     attend();
-    group.until(() -> group.servers.journal().contains("s0 Start"));
+    group.until(() -> group.servers.journal().contains("s0 StartOperation"));
 
     assertThat(
-            group.details(new Started(group.runs.find("recover/log0"), Started.How.ATTACHED, "")))
+            group.details(
+                new StartResult(group.runs.find("recover/log0"), StartResult.Mode.ATTACHED, "")))
         .contains("**Procedure:** log overflow, because s0 discarded");
   }
 
@@ -209,7 +214,7 @@ class RecoverGroupRunsIT {
     overflow("log0");
     group.servers.holdStill();
     group.runs.start(new RecoverWorkflow.Input("log0", null));
-    Started run = attend();
+    StartResult run = attend();
     group.until(() -> group.status(run).step().equals("waiting for recover/log0"));
 
     group.servers.resume();

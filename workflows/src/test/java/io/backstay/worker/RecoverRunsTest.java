@@ -3,10 +3,10 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RestoreInPlace;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 /** A recovery does what each finding requires, and nothing else (rule P6, rule P9). */
 class RecoverRunsTest {
   private final TestGroup group = TestGroup.start();
-  private final Recoveries recoveries = new Recoveries(group.runs);
+  private final RecoveryApprovalClient recoveries = new RecoveryApprovalClient(group.runs);
 
   @BeforeEach
   void protect() {
@@ -69,11 +69,12 @@ class RecoverRunsTest {
     group.servers.refuse(
         (_, command) -> {
           boolean isBackup =
-              command instanceof Command.Start start && start.work() instanceof Work.Backup;
+              command instanceof Command.StartOperation start
+                  && start.work() instanceof Work.Backup;
           if (isBackup) group.servers.beginSession("log0", 1, 0);
           return isBackup;
         },
-        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
+        ErrorInfo.of(ErrorCode.LOG_INTACT, "the archive is not missing any part of the log"));
     assertThat(recover("log0").gid()).as("the proven point").isNotNull();
   }
 
@@ -85,8 +86,8 @@ class RecoverRunsTest {
     AtomicBoolean closed = new AtomicBoolean();
     group.servers.interrupt(
         (_, _, command) -> {
-          if (command instanceof Command.Start start && start.work() instanceof Work.Snapshot)
-            snapshots.incrementAndGet();
+          if (command instanceof Command.StartOperation start
+              && start.work() instanceof Work.Snapshot) snapshots.incrementAndGet();
           if (command instanceof Command.ListPoints
               && snapshots.get() == 1
               && !closed.getAndSet(true)) group.servers.closeGap("log0");
@@ -115,15 +116,15 @@ class RecoverRunsTest {
    */
   @Test
   void aLostSourceIsRestoredOnlyWhenAnOperatorApproves() throws Exception {
-    Started run = recoverLostSource();
+    StartResult run = recoverLostSource();
     assertThat(group.servers.journal()).noneMatch(call -> call.contains("RestoreSource"));
-    recoveries.refuse(question());
-    assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
+    recoveries.reject(question());
+    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
   }
 
-  private Started recoverLostSource() throws Exception {
+  private StartResult recoverLostSource() throws Exception {
     group.servers.loseSource("log0");
-    Started run = group.runs.start(new RecoverWorkflow.Input("log0", "0s"));
+    StartResult run = group.runs.start(new RecoverWorkflow.Input("log0", "0s"));
     group.until(this::isAsking);
     return run;
   }
@@ -133,10 +134,10 @@ class RecoverRunsTest {
   }
 
   /** Null if the recovery asks nothing. */
-  private RecoverWorkflow.Question question() {
+  private RecoverWorkflow.ApprovalRequest question() {
     try {
-      return recoveries.question("log0").orElse(null);
-    } catch (RefusedException | UnreachableException e) {
+      return recoveries.pendingRequest("log0").orElse(null);
+    } catch (BackstayException | UnreachableException e) {
       throw new AssertionError(e);
     }
   }
@@ -144,7 +145,7 @@ class RecoverRunsTest {
   /** As if sent from Temporal's web UI or command line. */
   @Test
   void aMismatchedAnswerIsRefusedAndTheRecoveryKeepsWaiting() throws Exception {
-    Started run = recoverLostSource();
+    StartResult run = recoverLostSource();
     String id = question().id();
     assertThat(question().run()).isEqualTo("RestoreSource");
     WorkflowStub stub = group.runs.stub(run.run());
@@ -154,10 +155,12 @@ class RecoverRunsTest {
     assertRefused(stub, "unknown field 'yes'", Map.of("question", id, "yes", true));
     assertRefused(stub, "not valid", "yes");
     assertRefused(
-        stub, "not the recovery's pending question", new RecoverWorkflow.Answer("another", true));
+        stub,
+        "not the recovery's pending question",
+        new RecoverWorkflow.ApprovalResponse("another", true));
     assertThat(question().id()).isEqualTo(id);
-    recoveries.refuse(question());
-    assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
+    recoveries.reject(question());
+    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
   }
 
   private static void assertRefused(WorkflowStub run, String reason, Object... answer) {
@@ -175,42 +178,43 @@ class RecoverRunsTest {
     group.servers.approve(true);
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start && start.work() instanceof RestoreInPlace,
-        Refusal.of(RefusalCode.CORRUPT, "the image of gid 4 is damaged"));
-    Started run = recoverLostSource();
-    assertThat(group.servers.journal()).doesNotContain("a0 Start");
+            command instanceof Command.StartOperation start
+                && start.work() instanceof RestoreInPlaceRequest,
+        ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid 4 is damaged"));
+    StartResult run = recoverLostSource();
+    assertThat(group.servers.journal()).doesNotContain("a0 StartOperation");
     recoveries.approve(question());
-    group.until(() -> group.servers.journal().contains("a0 Start"));
+    group.until(() -> group.servers.journal().contains("a0 StartOperation"));
     group.until(this::isAsking);
     recoveries.approve(question());
-    assertThat(group.end(run)).as("it does not help").isInstanceOf(Outcome.Failed.class);
+    assertThat(group.end(run)).as("it does not help").isInstanceOf(RunOutcome.Failed.class);
   }
 
   /** Newer writes may have returned with the disk, and the approval did not cover them. */
   @Test
   void theServersAreAskedAgainAfterAnApproval() throws Exception {
-    Started run = recoverLostSource();
+    StartResult run = recoverLostSource();
     group.servers.findSource("log0");
     recoveries.approve(question());
     assertThat(group.completed(run, RecoverWorkflow.Result.class).steps()).isEmpty();
-    assertThat(group.servers.journal()).noneMatch(call -> call.contains("s0 Start"));
+    assertThat(group.servers.journal()).noneMatch(call -> call.contains("s0 StartOperation"));
   }
 
   @Test
   void aRecoveryWithNoUsableCopySaysWhichServerIsNeeded() throws Exception {
     group.servers.stop("s0");
-    Outcome outcome = group.end(group.runs.start(new RecoverWorkflow.Input("log0", "0s")));
-    Refusal refusal = ((Outcome.Failed) outcome).refusal();
-    assertThat(refusal.found()).contains("s0 does not answer");
-    assertThat(refusal.next()).contains("start s0");
+    RunOutcome outcome = group.end(group.runs.start(new RecoverWorkflow.Input("log0", "0s")));
+    ErrorInfo error = ((RunOutcome.Failed) outcome).error();
+    assertThat(error.found()).contains("s0 does not answer");
+    assertThat(error.next()).contains("start s0");
   }
 
   /** Temporal terminates a run if its history is too long. */
   @Test
   void theHistoryStaysShortHoweverLongARecoveryWaits() throws Exception {
     group.servers.stop("s0");
-    Started run = group.runs.start(new RecoverWorkflow.Input("log0", "1h"));
-    assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
+    StartResult run = group.runs.start(new RecoverWorkflow.Input("log0", "1h"));
+    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
     assertThat(WorkflowExecutionHistory.fromJson(group.history("recover/log0")).getEvents())
         .hasSizeLessThan(200);
   }

@@ -5,8 +5,8 @@ import static io.backstay.activity.MemoryServers.DEVICE_BYTES;
 import static io.backstay.activity.MemoryServers.VOLUME_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.wire.Command;
 import io.backstay.workflow.backup.HashBackupWorkflow;
@@ -38,8 +38,8 @@ class ResizeRunsTest {
     assertThat(resize(DEVICE_BYTES))
         .isEqualTo(new ResizeWorkflow.Result("vol0", DEVICE_BYTES, VOLUME_BYTES));
     assertThat(sizes()).containsOnly(DEVICE_BYTES);
-    assertThat(group.servers.journal().stream().filter(call -> call.endsWith(" Start")))
-        .containsExactly("a0 Start", "s0 Start");
+    assertThat(group.servers.journal().stream().filter(call -> call.endsWith(" StartOperation")))
+        .containsExactly("a0 StartOperation", "s0 StartOperation");
     assertThat(group.servers.points("vol0")).hasSize(2);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -49,17 +49,17 @@ class ResizeRunsTest {
     assertThat(resize(VOLUME_BYTES))
         .isEqualTo(new ResizeWorkflow.Result("vol0", VOLUME_BYTES, VOLUME_BYTES));
     assertThat(group.servers.journal())
-        .noneMatch(call -> call.endsWith(" Start") || call.endsWith(" WriteProtection"));
+        .noneMatch(call -> call.endsWith(" StartOperation") || call.endsWith(" WriteVolumeRecord"));
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   @Test
   void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
     assertThat(group.refused(new ResizeWorkflow.Input("vol0", VOLUME_BYTES - 4096)).code())
-        .isEqualTo(RefusalCode.WOULD_SHRINK);
-    Refusal refusal = group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES + 4096));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.TOO_SMALL);
-    assertThat(refusal.next()).startsWith("enlarge the device");
+        .isEqualTo(ErrorCode.WOULD_SHRINK);
+    ErrorInfo error = group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES + 4096));
+    assertThat(error.code()).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(error.next()).startsWith("enlarge the device");
     assertThat(sizes()).containsOnly(VOLUME_BYTES);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -68,10 +68,10 @@ class ResizeRunsTest {
   @Test
   void aResizeThatTheStorageRefusesIsCompletedOrRolledBackByTheNextRun() throws Exception {
     group.servers.refuse(
-        (server, command) -> server.equals("s0") && command instanceof Command.Start,
-        Refusal.of(RefusalCode.WRONG_STATE, "stopped meanwhile"));
+        (server, command) -> server.equals("s0") && command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "stopped meanwhile"));
     assertThat(group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES)).code())
-        .isEqualTo(RefusalCode.WRONG_STATE);
+        .isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(sizes()).containsExactly(DEVICE_BYTES, DEVICE_BYTES, VOLUME_BYTES);
     assertThat(group.servers.isSteady()).isTrue();
     group.servers.undisturbed();
@@ -93,7 +93,9 @@ class ResizeRunsTest {
     assertThat(group.servers.points("vol0")).hasSize(3);
     group.completed(
         new HashBackupWorkflow.Input("vol0", null, null), HashBackupWorkflow.Result.class);
-    assertThat(group.servers.journal()).filteredOn(call -> call.endsWith("Protection")).hasSize(1);
+    assertThat(group.servers.journal())
+        .filteredOn(call -> call.endsWith("VolumeRecord"))
+        .hasSize(1);
     assertThat(group.servers.isSteady()).isTrue();
   }
 }

@@ -3,10 +3,10 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.wire.Command;
 import io.backstay.workflow.restore.RestoreWorkflow;
@@ -62,9 +62,9 @@ class RestoreTest {
   void aPointIsHeldBeforeItIsReadAndReleasedAfterwards() throws Exception {
     group.completed(of(0L, null, null), RestoreWorkflow.Result.class);
     List<String> calls =
-        group.servers.journal().stream().filter(call -> !call.endsWith("Watch")).toList();
+        group.servers.journal().stream().filter(call -> !call.endsWith("WatchOperation")).toList();
     assertThat(calls)
-        .containsSubsequence("a0 ListPoints", "a0 TakeHold", "a0 Start", "a0 ReleaseHold");
+        .containsSubsequence("a0 ListPoints", "a0 TakeHold", "a0 StartOperation", "a0 ReleaseHold");
     assertThat(calls).noneMatch(call -> call.startsWith("c0 "));
   }
 
@@ -72,10 +72,10 @@ class RestoreTest {
   @Test
   void theNextRestoreCleansUpAfterATerminatedOne() throws Exception {
     group.servers.holdStill();
-    Started first = group.runs.start(to("n0:/x"));
+    StartResult first = group.runs.start(to("n0:/x"));
     group.until(() -> group.servers.operations("a0").size() == 1);
     group.terminate(first.run().workflowId());
-    Started next = group.runs.start(to("n0:/y"));
+    StartResult next = group.runs.start(to("n0:/y"));
     group.until(() -> group.servers.operations("a0").size() == 2);
     assertThat(group.servers.operations("a0").values())
         .containsExactly(State.CANCELLED, State.RUNNING);
@@ -115,20 +115,20 @@ class RestoreTest {
             VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isEqualTo(20);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
-    Refusal refused =
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
+    ErrorInfo refused =
         group.refused(
             new VerifyRestoreWorkflow.Input("log0", null, quiet.plusSeconds(30), null, null, null));
-    assertThat(refused.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    assertThat(refused.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(refused.found()).contains("before: gid 1 at").contains("after: gid 2 at");
   }
 
   @Test
   void aDamagedImageFailsItsVerification() throws Exception {
     group.servers.refuse(
-        (_, command) -> command instanceof Command.Start,
-        Refusal.of(RefusalCode.VERIFICATION_FAILED, "block 7 differs"));
-    Outcome outcome = group.run(new VerifyRestoreWorkflow.Input("vol0", null));
+        (_, command) -> command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, "block 7 differs"));
+    RunOutcome outcome = group.run(new VerifyRestoreWorkflow.Input("vol0", null));
     assertThat(outcome.exitCode()).isEqualTo(9);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -136,14 +136,14 @@ class RestoreTest {
   /** Rule M4: the answer names the points next to an unreachable one. */
   @Test
   void anUnreachablePointIsRefusedWithItsNeighbours() throws Exception {
-    Refusal byGid = group.refused(of(5L, null, null));
-    assertThat(byGid.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    ErrorInfo byGid = group.refused(of(5L, null, null));
+    assertThat(byGid.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(byGid.found()).startsWith("before: gid 1 at 2026-").endsWith("; after: none");
-    Refusal byTime = group.refused(of(null, Instant.parse("2026-11-21T09:30:00Z"), null));
-    assertThat(byTime.code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    ErrorInfo byTime = group.refused(of(null, Instant.parse("2026-11-21T09:30:00Z"), null));
+    assertThat(byTime.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(byTime.next()).contains("--max-gap");
     assertThat(group.refused(of(null, null, "before-upgrade")).code())
-        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -164,7 +164,7 @@ class RestoreTest {
     RestoreWorkflow.Result result = group.completed(input, RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isBetween(5000.0, 5400.0);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.WITHIN_MAX_GAP);
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.WITHIN_MAX_GAP);
   }
 
   /** Rule M4: nothing was written between the point and the requested time. */
@@ -181,7 +181,7 @@ class RestoreTest {
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.time()).isEqualTo(second.time());
     assertThat(result.gapSeconds()).isEqualTo(30.0);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
     RestoreWorkflow.Input later =
         new RestoreWorkflow.Input(
             "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null, null);
@@ -209,9 +209,9 @@ class RestoreTest {
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     RestoreWorkflow.Input from =
         new RestoreWorkflow.Input("vol0", null, null, null, null, "n0:/x", null, null, "a9", null);
-    assertThat(group.refused(from).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
+    assertThat(group.refused(from).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(group.refused(new VerifyRestoreWorkflow.Input("vol0", null, "a9")).code())
-        .isEqualTo(RefusalCode.UNKNOWN_SERVER);
+        .isEqualTo(ErrorCode.UNKNOWN_SERVER);
     VerifyRestoreWorkflow.Result result =
         group.completed(
             new VerifyRestoreWorkflow.Input("vol0", 0L, "a0"), VerifyRestoreWorkflow.Result.class);
@@ -220,18 +220,18 @@ class RestoreTest {
 
   @Test
   void anUnknownVolumeIsRefused() throws Exception {
-    Refusal refusal =
+    ErrorInfo error =
         group.refused(
             new RestoreWorkflow.Input(
                 "vol7", null, null, null, null, "n0:/x", null, null, null, null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
-    assertThat(refusal.found()).isEqualTo("volumes vol0");
+    assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
+    assertThat(error.found()).isEqualTo("volumes vol0");
   }
 
   /** Rule K6. */
   @Test
   void aTargetWithAnUnknownOrAmbiguousHostIsRefused() throws Exception {
-    assertThat(group.refused(to("/x")).code()).isEqualTo(RefusalCode.BAD_INPUT);
+    assertThat(group.refused(to("/x")).code()).isEqualTo(ErrorCode.BAD_INPUT);
     assertThat(group.refused(to("n7:/x")).found()).isEqualTo("nodes n0, n1");
   }
 
@@ -239,7 +239,7 @@ class RestoreTest {
   @Test
   void aTargetOnAnotherHostIsWrittenByItsStorage() throws Exception {
     group.servers.holdStill();
-    Started started = group.begin(to("n1:/x"));
+    StartResult started = group.begin(to("n1:/x"));
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started).plan()).endsWith("from a0 to n1:/x");
     group.servers.resume();
@@ -249,9 +249,9 @@ class RestoreTest {
   @Test
   void aTargetThatIsNotEmptyIsRefusedAndNeedsAGrant() throws Exception {
     group.completed(to("n0:/x"), RestoreWorkflow.Result.class);
-    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(RefusalCode.NOT_EMPTY);
+    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(ErrorCode.NOT_EMPTY);
     group.servers.approve(false);
-    Started run =
+    StartResult run =
         group.begin(
             new RestoreWorkflow.Input(
                 "vol0", null, null, null, null, "n0:/x", true, null, null, null));
@@ -265,9 +265,9 @@ class RestoreTest {
   void aPointThatIsGoneBeforeItCouldBeHeldEndsTheRun() throws Exception {
     group.servers.refuse(
         (_, command) -> command instanceof Command.TakeHold,
-        Refusal.of(RefusalCode.POINT_NOT_FOUND, "it is gone"));
-    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(RefusalCode.POINT_NOT_FOUND);
-    assertThat(group.servers.journal()).doesNotContain("a0 Start", "a0 ReleaseHold");
+        ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "it is gone"));
+    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
+    assertThat(group.servers.journal()).doesNotContain("a0 StartOperation", "a0 ReleaseHold");
   }
 
   @Test

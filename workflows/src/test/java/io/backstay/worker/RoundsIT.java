@@ -2,10 +2,10 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
@@ -28,15 +28,15 @@ class RoundsIT {
     group.close();
   }
 
-  private Started round(int minute, int atOnce) {
+  private StartResult round(int minute, int atOnce) {
     return group.startRaw(
         "ForEachVolume",
         "schedule/often-2026-11-21T08:%02d:00Z".formatted(minute),
-        "{\"volumes\":\"*\",\"run\":\"FullBackup\",\"atOnce\":%d}".formatted(atOnce));
+        "{\"volumes\":\"*\",\"run\":\"FullBackup\",\"concurrency\":%d}".formatted(atOnce));
   }
 
-  private ForEachVolumeWorkflow.Result result(Started round) throws UnreachableException {
-    return ((Outcome.Completed) group.await(round)).as(ForEachVolumeWorkflow.Result.class);
+  private ForEachVolumeWorkflow.Result result(StartResult round) throws UnreachableException {
+    return ((RunOutcome.Completed) group.await(round)).resultAs(ForEachVolumeWorkflow.Result.class);
   }
 
   private int points(String volume) {
@@ -48,8 +48,8 @@ class RoundsIT {
     group.servers.protectLogged("log0", 4);
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
+            command instanceof Command.StartOperation start && start.work() instanceof Work.Backup,
+        ErrorInfo.of(ErrorCode.LOG_INTACT, "the archive is not missing any part of the log"));
     var backup = new HashBackupWorkflow.Input("log0", null, null);
 
     ForEachVolumeWorkflow.Result round =
@@ -58,16 +58,16 @@ class RoundsIT {
     assertThat(round.nothingToDo()).containsExactly("log0");
     assertThat(round.done()).isEmpty();
     assertThat(group.runs.describe(backup.workflowId()).outcome())
-        .containsInstanceOf(Outcome.Completed.class);
+        .containsInstanceOf(RunOutcome.Completed.class);
     assertThat(group.refused(backup).code())
         .as("a backup that an operator starts")
-        .isEqualTo(RefusalCode.LOG_INTACT);
+        .isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   @Test
   void aDeadStorageAffectsOnlyTheBackupsOfItsOwnVolumes() throws Exception {
     group.servers.protect(
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume("away")
             .kind(VolumeKind.PLAIN)
@@ -78,7 +78,7 @@ class RoundsIT {
             .primary("a0")
             .build());
     group.servers.stop("s1");
-    Started first = round(0, 1);
+    StartResult first = round(0, 1);
     group.until(() -> group.status(first).step().endsWith("over: 1 of 2"));
 
     ForEachVolumeWorkflow.Result second = result(round(1, 1));
@@ -86,7 +86,7 @@ class RoundsIT {
     assertThat(second.done()).containsExactly("vol0");
     assertThat(second.skipped()).containsExactly("away");
     assertThat(points("vol0")).isEqualTo(2 + 2);
-    assertThat(group.runs.open("full-backup/away")).as("it keeps its run").isPresent();
+    assertThat(group.runs.findOpen("full-backup/away")).as("it keeps its run").isPresent();
   }
 
   @Test
@@ -94,7 +94,7 @@ class RoundsIT {
     group.servers.protect("first", 0);
     group.servers.interrupt(
         (_, _, command) -> {
-          if (command instanceof Command.Start start && start.volume().equals("first"))
+          if (command instanceof Command.StartOperation start && start.volume().equals("first"))
             throw new UnreachableException("lost", null);
         },
         (_, _, _) -> {});
@@ -110,12 +110,12 @@ class RoundsIT {
     group.servers.protect("vol1", 0);
     group.servers.protect("vol2", 0);
     group.servers.holdStill();
-    Started first = round(0, 1);
+    StartResult first = round(0, 1);
     group.until(() -> group.servers.operations("s0").size() == 1);
-    Started second = round(1, 1);
+    StartResult second = round(1, 1);
     group.until(() -> group.status(second).step().endsWith("over: 1 of 3"));
     group.until(() -> group.status(first).step().endsWith("over: 2 of 3"));
-    assertThat(group.runs.open("full-backup/vol1")).isEmpty();
+    assertThat(group.runs.findOpen("full-backup/vol1")).isEmpty();
 
     group.servers.resume();
 

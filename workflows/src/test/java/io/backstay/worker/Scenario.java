@@ -5,18 +5,18 @@ import io.backstay.activity.MemoryServers;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.model.PoolWork;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
-import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
@@ -70,8 +70,9 @@ record Scenario(
 
   /** No test here checks this grant's signature. */
   static final String GRANT =
-      Grants.encode(
-          new Signed(Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
+      GrantCodec.encode(
+          new SignedContent(
+              Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
 
   static final Scenario FULL_BACKUP =
       new Scenario(
@@ -320,7 +321,7 @@ record Scenario(
           servers -> servers.isAt("a0", "log0"));
 
   private static boolean hasSubstitute(MemoryServers servers) {
-    ProtectionRecord record = servers.recordAt("s0", "log0").orElseThrow();
+    VolumeRecord record = servers.recordAt("s0", "log0").orElseThrow();
     return record.archives().equals(List.of("a0", "a1", "a2"))
         && record.substitutes().equals(List.of("a2"));
   }
@@ -336,8 +337,8 @@ record Scenario(
   /** a0 is no longer used, but keeps its copy. */
   private static boolean hasLeft(MemoryServers servers, String volume) {
     return List.of("c0", "s0", "a1").stream()
-            .allMatch(
-                it -> servers.recordAt(it, volume).orElseThrow().copies().equals(List.of("a1")))
+            .allMatch(it ->
+                servers.recordAt(it, volume).orElseThrow().allArchives().equals(List.of("a1")))
         && servers.isAt("a0", volume);
   }
 
@@ -361,7 +362,7 @@ record Scenario(
   static final Scenario CHANGE_DISK =
       new Scenario(
           "change-disk",
-          new ChangeDiskWorkflow.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null, null),
+          new ChangeDiskWorkflow.Input("a0", PoolWork.DiskAction.FAIL, "/mnt/d3", null, null),
           _ -> true,
           _ -> true);
 
@@ -375,10 +376,10 @@ record Scenario(
   static final Path RAFT_NODES = Path.of(System.getProperty("java.io.tmpdir"), "backstay-recorded");
 
   /** Two directories on this host; a person has to approve the recovery. */
-  static final Scenario RECOVER_RAFT =
+  static final Scenario RECOVER_DQLITE =
       new Scenario(
-          "recover-raft",
-          new RecoverRaftWorkflow.Input("lxd", new DqliteDirectories(RAFT_NODES).nodes()),
+          "recover-dqlite",
+          new RecoverDqliteWorkflow.Input("lxd", new DqliteDirectories(RAFT_NODES).nodes()),
           _ -> true,
           _ -> true);
 

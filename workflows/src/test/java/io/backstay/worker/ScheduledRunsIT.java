@@ -3,11 +3,11 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.DailyWindow;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.ScheduleRecord.Recurrence;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.twin.Prerequisites;
 import io.temporal.client.schedules.ScheduleActionResult;
 import io.temporal.client.schedules.ScheduleClient;
@@ -47,7 +47,7 @@ class ScheduledRunsIT {
     Path binary = Prerequisites.requireTemporal();
     temporal = TemporalProcess.start(binary, directory);
     group = new GroupAtRealTemporal(temporal, GROUP);
-    stubs = WorkflowServiceStubs.newServiceStubs(temporal.access().stubs().build());
+    stubs = WorkflowServiceStubs.newServiceStubs(temporal.access().stubOptions().build());
   }
 
   @AfterEach
@@ -57,21 +57,21 @@ class ScheduledRunsIT {
     if (temporal != null) temporal.close();
   }
 
-  private void schedule(String name, When when) throws Exception {
-    schedule(name, when, Instant.now());
+  private void schedule(String name, Recurrence recurrence) throws Exception {
+    schedule(name, recurrence, Instant.now());
   }
 
-  private void schedule(String name, When when, Instant since) throws Exception {
-    new CatalogSchedules(group.servers)
-        .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), when, false, since));
+  private void schedule(String name, Recurrence recurrence, Instant since) throws Exception {
+    new CatalogScheduleStore(group.servers)
+        .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), recurrence, false, since));
     group.runs.schedules(group.servers).reconcile();
   }
 
-  private ScheduleInfo told(String name) {
-    return told(GROUP, name);
+  private ScheduleInfo notified(String name) {
+    return notified(GROUP, name);
   }
 
-  private ScheduleInfo told(String namespace, String name) {
+  private ScheduleInfo notified(String namespace, String name) {
     return ScheduleClient.newInstance(
             stubs, ScheduleClientOptions.newBuilder().setNamespace(namespace).build())
         .getHandle(name)
@@ -80,7 +80,7 @@ class ScheduledRunsIT {
   }
 
   private List<LocalTime> next(String name) {
-    return told(name).getNextActionTimes().stream()
+    return notified(name).getNextActionTimes().stream()
         .map(at -> at.atZone(TOKYO).toLocalTime().truncatedTo(ChronoUnit.MINUTES))
         .distinct()
         .sorted()
@@ -97,10 +97,10 @@ class ScheduledRunsIT {
 
   @Test
   void runsStartOnlyInTheirWindow() throws Exception {
-    schedule("night", new When.Every(Duration.ofHours(2), window("22:00", "06:00")));
-    schedule("noon", new When.Every(Duration.ofMinutes(20), window("11:30", "12:40")));
+    schedule("night", new Recurrence.Every(Duration.ofHours(2), window("22:00", "06:00")));
+    schedule("noon", new Recurrence.Every(Duration.ofMinutes(20), window("11:30", "12:40")));
     assertThat(next("night")).hasSize(4).allMatch(window("22:00", "06:00").get()::contains);
-    assertThat(told("night").getNextActionTimes())
+    assertThat(notified("night").getNextActionTimes())
         .as("not all schedules at the full hour")
         .anyMatch(at -> !at.equals(at.truncatedTo(ChronoUnit.MINUTES)));
     assertThat(next("noon")).isEqualTo(times("11:40", "12:00", "12:20"));
@@ -111,27 +111,27 @@ class ScheduledRunsIT {
   void anEmptyTemporalMakesUpOneRoundOfAScheduleThatMissedSome() throws Exception {
     Instant now = Instant.now();
     Instant due = now.minus(Duration.ofHours(2)).truncatedTo(ChronoUnit.MINUTES);
-    When daily = new When.Daily(due.atZone(TOKYO).toLocalTime(), TOKYO);
+    Recurrence daily = new Recurrence.Daily(due.atZone(TOKYO).toLocalTime(), TOKYO);
     schedule("added", daily, now);
     schedule("missed", daily, Instant.EPOCH);
 
-    group.until(() -> told("missed").getNumActions() > 0);
-    ScheduleActionResult round = told("missed").getRecentActions().getFirst();
+    group.until(() -> notified("missed").getNumActions() > 0);
+    ScheduleActionResult round = notified("missed").getRecentActions().getFirst();
     assertThat(round.getScheduledAt().truncatedTo(ChronoUnit.MINUTES)).isEqualTo(due);
-    RunKey run = group.runs.schedules(group.servers).found("missed").get().lastRun().get();
-    group.runs.keep(run, group.servers);
+    RunKey run = group.runs.schedules(group.servers).findState("missed").get().lastRun().get();
+    group.runs.recordInCatalog(run, group.servers);
     group.runs.terminate(run, "further rounds would wait for this one");
-    assertThat(told("missed").getNumActions()).isEqualTo(1);
-    assertThat(told("added").getNumActions()).isZero();
+    assertThat(notified("missed").getNumActions()).isEqualTo(1);
+    assertThat(notified("added").getNumActions()).isZero();
 
     // The catalog now knows that this round began, so the next empty Temporal does not repeat it.
     try (GroupAtRealTemporal next = new GroupAtRealTemporal(temporal, "next")) {
-      next.runs.arrive();
+      next.runs.prepareNamespace();
       schedule("witness", daily, Instant.EPOCH);
-      Schedules schedules = next.runs.schedules(group.servers);
+      ScheduleReconciler schedules = next.runs.schedules(group.servers);
       schedules.reconcile();
-      group.until(() -> told("next", "witness").getNumActions() > 0);
-      assertThat(told("next", "missed").getNumActions()).isZero();
+      group.until(() -> notified("next", "witness").getNumActions() > 0);
+      assertThat(notified("next", "missed").getNumActions()).isZero();
     }
   }
 
@@ -140,10 +140,11 @@ class ScheduledRunsIT {
   void anEmptyTemporalMakesUpARoundThatHasJustBecomeDue() throws Exception {
     // Rounds are due at multiples of the interval since 1970.
     long due = Instant.now().getEpochSecond() / 2 * 2;
-    schedule("just", new When.Every(Duration.ofSeconds(due / 2)), Instant.ofEpochSecond(due - 60));
+    schedule(
+        "just", new Recurrence.Every(Duration.ofSeconds(due / 2)), Instant.ofEpochSecond(due - 60));
 
-    group.until(() -> told("just").getNumActions() > 0);
-    assertThat(told("just").getRecentActions().getFirst().getScheduledAt())
+    group.until(() -> notified("just").getNumActions() > 0);
+    assertThat(notified("just").getRecentActions().getFirst().getScheduledAt())
         .isBetween(Instant.ofEpochSecond(due), Instant.ofEpochSecond(due + 30));
   }
 
@@ -151,7 +152,7 @@ class ScheduledRunsIT {
   @Test
   void aWaitingVolumeDoesNotStopItsSchedule() throws Exception {
     group.servers.protect(
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume("away")
             .kind(VolumeKind.PLAIN)
@@ -163,9 +164,9 @@ class ScheduledRunsIT {
             .build());
     group.servers.stop("s1");
     group.startWorker();
-    group.until(() -> group.worker().trouble().isEmpty());
-    When often = new When.Every(Duration.ofSeconds(2));
-    new CatalogSchedules(group.servers)
+    group.until(() -> group.worker().error().isEmpty());
+    Recurrence often = new Recurrence.Every(Duration.ofSeconds(2));
+    new CatalogScheduleStore(group.servers)
         .write(
             new ScheduleRecord(
                 "often", 0, "*", "FullBackup", Map.of(), often, false, Instant.EPOCH));
@@ -173,7 +174,7 @@ class ScheduledRunsIT {
 
     group.until(() -> group.servers.points("vol0").size() >= 2 + 3);
 
-    assertThat(group.runs.under("full-backup/away", 10)).hasSize(1);
+    assertThat(group.runs.listByWorkflowId("full-backup/away", 10)).hasSize(1);
   }
 
   /** The answer also includes the run's outcome and the time of the next run. */
@@ -181,33 +182,34 @@ class ScheduledRunsIT {
   @Tag("kill")
   void oneMissedRunIsCaughtUpAfterAnOutage() throws Exception {
     group.startWorker();
-    group.until(() -> group.worker().trouble().isEmpty());
-    schedule("often", new When.Every(Duration.ofSeconds(3)));
+    group.until(() -> group.worker().error().isEmpty());
+    schedule("often", new Recurrence.Every(Duration.ofSeconds(3)));
     group.until(this::isBetweenRuns);
-    Instant due = told("often").getNextActionTimes().getFirst();
+    Instant due = notified("often").getNextActionTimes().getFirst();
     temporal.kill();
     group.until(() -> Instant.now().isAfter(due));
     Instant back = Instant.now();
     temporal.start();
     group.until(() -> !madeUp(back).isEmpty());
     assertThat(madeUp(back)).hasSize(1);
-    TemporalSchedules.Found found = group.runs.schedules(group.servers).found("often").get();
-    assertThat(found.next()).isPresent();
-    assertThat(group.await(found.lastRun().get()))
+    TemporalScheduleStore.ScheduleStatus scheduleStatus =
+        group.runs.schedules(group.servers).findState("often").get();
+    assertThat(scheduleStatus.next()).isPresent();
+    assertThat(group.await(scheduleStatus.lastRun().get()))
         .isInstanceOfSatisfying(
-            Outcome.Failed.class,
-            failed -> assertThat(failed.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME));
+            RunOutcome.Failed.class,
+            failed -> assertThat(failed.error().code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME));
   }
 
   /** Leaves enough time to stop Temporal before the next run. */
   private boolean isBetweenRuns() {
-    ScheduleInfo told = told("often");
-    return told.getNumActions() > 0
-        && told.getNextActionTimes().getFirst().isAfter(Instant.now().plusSeconds(1));
+    ScheduleInfo notified = notified("often");
+    return notified.getNumActions() > 0
+        && notified.getNextActionTimes().getFirst().isAfter(Instant.now().plusSeconds(1));
   }
 
   private List<ScheduleActionResult> madeUp(Instant back) {
-    return told("often").getRecentActions().stream()
+    return notified("often").getRecentActions().stream()
         .filter(run -> run.getScheduledAt().isBefore(back) && run.getStartedAt().isAfter(back))
         .toList();
   }

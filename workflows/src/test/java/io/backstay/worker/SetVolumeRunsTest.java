@@ -3,12 +3,12 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Compression;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.VolumeSettings.Change;
@@ -44,24 +44,24 @@ class SetVolumeRunsTest {
     return group.completed(input, SetVolumeWorkflow.Result.class);
   }
 
-  private ProtectionRecord atTheStorage() {
+  private VolumeRecord atTheStorage() {
     return group.servers.recordAt("s0", "log0").orElseThrow();
   }
 
   @Test
   void onlyTheNamedSettingsChangeAtCatalogAndStorage() throws Exception {
-    ProtectionRecord before = atTheStorage();
+    VolumeRecord before = atTheStorage();
     SetVolumeWorkflow.Result result =
         set(
             new SetVolumeWorkflow.Input(
                 "log0",
                 null,
-                ReleaseOn.ARCHIVE,
+                LogReleasePolicy.ARCHIVE,
                 Compression.parse("zstd:3"),
                 "100MiB/s",
                 null,
                 "1m",
-                OnLogFull.OVERFLOW,
+                LogFullPolicy.OVERFLOW,
                 null));
     assertThat(result.version()).isEqualTo(2);
     assertThat(result.changes())
@@ -74,9 +74,13 @@ class SetVolumeRunsTest {
     assertThat(atTheStorage())
         .isEqualTo(
             before.withSettings(
-                before.log().orElseThrow().with(OnLogFull.OVERFLOW, 60),
-                new Shipping(
-                    List.of("p0"), ReleaseOn.ARCHIVE, Compression.parse("zstd:3"), 100 << 20, 0L)))
+                before.log().orElseThrow().withOptions(LogFullPolicy.OVERFLOW, 60),
+                new ShippingSettings(
+                    List.of("p0"),
+                    LogReleasePolicy.ARCHIVE,
+                    Compression.parse("zstd:3"),
+                    100 << 20,
+                    0L)))
         .isEqualTo(group.servers.recordAt("c0", "log0").orElseThrow());
     assertThat(group.servers.isSteady()).isTrue();
     assertThat(set(limits("none", "1MiB/s")).changes())
@@ -89,21 +93,21 @@ class SetVolumeRunsTest {
   void anUnchangedSettingSucceedsAndChangesNothing() throws Exception {
     assertThat(set(proxies("p0"))).isEqualTo(new SetVolumeWorkflow.Result("log0", 1, List.of()));
     assertThat(group.servers.journal())
-        .noneMatch(call -> call.endsWith(" Start") || call.endsWith(" WriteProtection"));
+        .noneMatch(call -> call.endsWith(" StartOperation") || call.endsWith(" WriteVolumeRecord"));
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   @Test
   void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
-    Refusal unknown = group.refused(proxies("p9"));
-    assertThat(unknown.code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
+    ErrorInfo unknown = group.refused(proxies("p9"));
+    assertThat(unknown.code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(unknown.found()).isEqualTo("p0");
-    assertThat(group.refused(proxies("a0")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
-    Refusal plain =
+    assertThat(group.refused(proxies("a0")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
+    ErrorInfo plain =
         group.refused(
             new SetVolumeWorkflow.Input(
-                "vol0", null, ReleaseOn.ARCHIVE, null, null, null, null, null, null));
-    assertThat(plain.code()).isEqualTo(RefusalCode.NEEDS_LOG);
+                "vol0", null, LogReleasePolicy.ARCHIVE, null, null, null, null, null, null));
+    assertThat(plain.code()).isEqualTo(ErrorCode.NEEDS_LOG);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(1);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -112,10 +116,10 @@ class SetVolumeRunsTest {
   @Test
   void aChangeThatTheStorageRefusesIsCompletedByTheNextRun() throws Exception {
     group.servers.refuse(
-        (server, command) -> server.equals("s0") && command instanceof Command.Start,
-        Refusal.of(RefusalCode.WRONG_STATE, "another state"));
+        (server, command) -> server.equals("s0") && command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "another state"));
     SetVolumeWorkflow.Input faster = limits("1MiB/s", null);
-    assertThat(group.refused(faster).code()).isEqualTo(RefusalCode.WRONG_STATE);
+    assertThat(group.refused(faster).code()).isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(2);
     assertThat(group.servers.versionAt("s0", "log0")).isEqualTo(1);
     group.servers.undisturbed();

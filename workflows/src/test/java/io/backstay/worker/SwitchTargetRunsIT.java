@@ -2,10 +2,10 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Standby;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
@@ -30,7 +30,7 @@ class SwitchTargetRunsIT {
     group.close();
   }
 
-  private ProtectionRecord record(String server) {
+  private VolumeRecord record(String server) {
     return group.servers.recordAt(server, "log0").orElseThrow();
   }
 
@@ -55,7 +55,7 @@ class SwitchTargetRunsIT {
     assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
-    Refusal cleared = group.refused(new ClearVolumeWorkflow.Input("log0", null, null));
+    ErrorInfo cleared = group.refused(new ClearVolumeWorkflow.Input("log0", null, null));
     assertThat(cleared.next()).contains("backstay volume standby remove log0 --server s1");
     assertThat(group.completed(removal(null), ChangeStandbyWorkflow.Result.class).removed())
         .isTrue();
@@ -68,11 +68,12 @@ class SwitchTargetRunsIT {
   void aStandbyThatRefusesTheVolumeIsNotRecorded() throws Exception {
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start && start.work() instanceof Work.AddVolume,
-        Refusal.of(RefusalCode.IN_USE, "the device is in use"));
-    Refusal refusal =
+            command instanceof Command.StartOperation start
+                && start.work() instanceof Work.AddVolume,
+        ErrorInfo.of(ErrorCode.IN_USE, "the device is in use"));
+    ErrorInfo error =
         group.refused(new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.IN_USE);
+    assertThat(error.code()).isEqualTo(ErrorCode.IN_USE);
     assertThat(record("c0").standbys()).isEmpty();
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -102,9 +103,9 @@ class SwitchTargetRunsIT {
   void differingDataIsRefusedUntilTheDifferenceIsAccepted() throws Exception {
     add();
     group.servers.makeDifferent("s1");
-    Refusal refusal = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
-    assertThat(refusal.message()).isEqualTo("s0 and s1 have different data");
-    assertThat(refusal.next()).contains("backstay volume standby promote log0 s1 --yes");
+    ErrorInfo error = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
+    assertThat(error.message()).isEqualTo("s0 and s1 have different data");
+    assertThat(error.next()).contains("backstay volume standby promote log0 s1 --yes");
     assertThat(record("c0").standbys()).noneMatch(Standby::successor);
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
@@ -113,8 +114,8 @@ class SwitchTargetRunsIT {
   void theOldTargetMayBeDownIfThatIsAccepted() throws Exception {
     add();
     group.servers.stop("s0");
-    Refusal refusal = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
-    assertThat(refusal.found()).contains("s0 does not answer");
+    ErrorInfo error = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
+    assertThat(error.found()).contains("s0 does not answer");
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
 
@@ -124,8 +125,8 @@ class SwitchTargetRunsIT {
     add();
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.WRONG_STATE, "no proxy is set"));
+            command instanceof Command.StartOperation start && start.work() instanceof Work.Backup,
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "no proxy is set"));
     group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(record("c0").storage()).isEqualTo("s0");
     assertThat(record("c0").standbys()).extracting(Standby::successor).isEqualTo(List.of(false));
@@ -138,8 +139,8 @@ class SwitchTargetRunsIT {
     add();
     group.servers.refuse(
         (_, command) ->
-            command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.LOG_INTACT, "the archive is not missing any part of the log"));
+            command instanceof Command.StartOperation start && start.work() instanceof Work.Backup,
+        ErrorInfo.of(ErrorCode.LOG_INTACT, "the archive is not missing any part of the log"));
     assertThat(change("s1", false).gid()).isNull();
     assertThat(record("c0").storage()).isEqualTo("s1");
   }

@@ -2,9 +2,9 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -30,7 +30,7 @@ class SynchronizeRunsTest {
         new SynchronizeWorkflow.Input("log0", "a1", stop, null), SynchronizeWorkflow.Result.class);
   }
 
-  private ProtectionRecord record(String server) {
+  private VolumeRecord record(String server) {
     return group.servers.recordAt(server, "log0").orElseThrow();
   }
 
@@ -50,11 +50,11 @@ class SynchronizeRunsTest {
 
   @Test
   void thePrimaryArchiveAndPlainVolumesAreRefusedBeforeAnythingIsSent() throws Exception {
-    Refusal primary = group.refused(new SynchronizeWorkflow.Input("log0", "a0", true, null));
-    assertThat(primary.code()).isEqualTo(RefusalCode.BAD_INPUT);
+    ErrorInfo primary = group.refused(new SynchronizeWorkflow.Input("log0", "a0", true, null));
+    assertThat(primary.code()).isEqualTo(ErrorCode.BAD_INPUT);
     assertThat(primary.next()).contains("a different archive");
-    Refusal plain = group.refused(new SynchronizeWorkflow.Input("vol0", "a1", null, null));
-    assertThat(plain.code()).isEqualTo(RefusalCode.NEEDS_LOG);
-    assertThat(record("s0").copies()).isEqualTo(List.of("a0"));
+    ErrorInfo plain = group.refused(new SynchronizeWorkflow.Input("vol0", "a1", null, null));
+    assertThat(plain.code()).isEqualTo(ErrorCode.NEEDS_LOG);
+    assertThat(record("s0").allArchives()).isEqualTo(List.of("a0"));
   }
 }

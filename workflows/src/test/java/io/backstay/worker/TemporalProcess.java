@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
@@ -85,8 +85,9 @@ final class TemporalProcess implements AutoCloseable {
                 directory.resolve("temporal.db").toString())
             .redirectErrorStream(true)
             .start();
-    try (Runs runs =
-        Runs.connect(TemporalAccess.open("127.0.0.1:" + port), "old", "", Time.system())) {
+    try (TemporalRunClient runs =
+        TemporalRunClient.connect(
+            TemporalClientConfig.unauthenticated("127.0.0.1:" + port), "old", "", Env.system())) {
       awaitAnswer(() -> runs.requireServing());
     } finally {
       server.destroyForcibly().waitFor();
@@ -94,18 +95,18 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   /** Sends requests as an operator. */
-  TemporalAccess access() {
+  TemporalClientConfig access() {
     return access("operator");
   }
 
   /**
    * @param member a member whose certificate {@link #admit} created
    */
-  TemporalAccess access(String member) {
-    return new TemporalAccess(
+  TemporalClientConfig access(String member) {
+    return new TemporalClientConfig(
         "127.0.0.1:" + port,
         Optional.of(
-            new TemporalAccess.Member(
+            new TemporalClientConfig.TlsIdentity(
                 directory.resolve(member + ".crt"),
                 directory.resolve(member + ".key"),
                 directory.resolve("ca.crt"))));
@@ -136,7 +137,7 @@ final class TemporalProcess implements AutoCloseable {
 
   /** Makes a certificate for a member of the group. */
   void admit(String name, Role role, String... hosts) throws IOException {
-    CertificateAuthority.openOrCreate(directory, "g0", Time.system())
+    CertificateAuthority.openOrCreate(directory, "g0", Env.system())
         .issue(name, role, directory, hosts);
   }
 
@@ -151,20 +152,20 @@ final class TemporalProcess implements AutoCloseable {
 
   private void configure() throws IOException {
     admit("operator", Role.OPERATOR);
-    admit("temporal", Role.OPERATOR, TemporalAccess.SERVER_NAME);
-    TemporalAccess.Member member = access("temporal").member().orElseThrow();
+    admit("temporal", Role.OPERATOR, TemporalClientConfig.SERVER_NAME);
+    TemporalClientConfig.TlsIdentity tlsIdentity = access("temporal").member().orElseThrow();
     Map<String, String> settings =
         Map.of(
             "state", directory.resolve("temporal.db").toString(),
             "namespace", "default",
             "ui", uiUrl(),
             "address", access().address(),
-            "name", TemporalAccess.SERVER_NAME,
-            "authority", member.authority().toString(),
-            "certificate", member.certificate().toString(),
-            "key", member.key().toString(),
+            "name", TemporalClientConfig.SERVER_NAME,
+            "authority", tlsIdentity.authority().toString(),
+            "certificate", tlsIdentity.certificate().toString(),
+            "key", tlsIdentity.key().toString(),
             "members", members().toString());
-    Files.write(directory.resolve("temporal.json"), Cbor.json().writeValueAsBytes(settings));
+    Files.write(directory.resolve("temporal.json"), Cbor.jsonMapper().writeValueAsBytes(settings));
   }
 
   /** Can be called again after {@link #kill}, and then uses the same state. */
@@ -183,7 +184,8 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   private void awaitAnswer() throws Exception {
-    try (Runs runs = Runs.connect(access(), "default", "", Time.system())) {
+    try (TemporalRunClient runs =
+        TemporalRunClient.connect(access(), "default", "", Env.system())) {
       awaitAnswer(() -> {
         if (!process.isAlive()) throw new AssertionError("it ended: " + Files.readString(log()));
         runs.requireServing();
@@ -232,7 +234,7 @@ final class TemporalProcess implements AutoCloseable {
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().put("HOME", directory.toString());
     builder.environment().put("TEMPORAL_ADDRESS", access().address());
-    builder.environment().putAll(access().environment());
+    builder.environment().putAll(access().cliEnvironment());
     Process run = builder.start();
     run.getOutputStream().close();
     String text = new String(run.getInputStream().readAllBytes(), UTF_8);

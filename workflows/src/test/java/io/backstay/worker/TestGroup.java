@@ -4,19 +4,19 @@ import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_EXECUTION_C
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_TASK_COMPLETED;
 
 import com.google.protobuf.ByteString;
-import io.backstay.activity.Holders;
 import io.backstay.activity.MemoryServers;
+import io.backstay.activity.ProgressUpdate;
 import io.backstay.activity.QuickTime;
-import io.backstay.activity.StepNews;
-import io.backstay.activity.TemporalHolders;
-import io.backstay.model.LogPlan;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusedException;
+import io.backstay.activity.RunLiveness;
+import io.backstay.activity.TemporalRunLiveness;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Standby;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.planning.GroupDiagnoser;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.core.Attributes;
+import io.backstay.workflow.core.RunAttributes;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunPayloads;
 import io.backstay.workflow.core.RunStatus;
@@ -71,7 +71,7 @@ final class TestGroup implements AutoCloseable {
   final QuickTime time;
   final MemoryServers servers;
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
-  final Runs runs;
+  final TemporalRunClient runs;
 
   /** Supplies the problems that the RecoverGroup workflow diagnoses. */
   volatile GroupDiagnoser diagnoser = List::of;
@@ -101,7 +101,8 @@ final class TestGroup implements AutoCloseable {
     this.temporal = temporal;
     this.own = own;
     this.namespace = namespace;
-    this.runs = Runs.on(temporal.getWorkflowServiceStubs(), namespace, Time.system());
+    this.runs =
+        TemporalRunClient.forNamespace(temporal.getWorkflowServiceStubs(), namespace, Env.system());
   }
 
   static TestWorkflowEnvironment newTemporal() {
@@ -111,7 +112,7 @@ final class TestGroup implements AutoCloseable {
                 WorkflowClientOptions.newBuilder()
                     .setDataConverter(RunPayloads.converter())
                     .build());
-    Attributes.ALL.forEach(key ->
+    RunAttributes.ALL.forEach(key ->
         options.registerSearchAttribute(
             key.getName(), IndexedValueType.INDEXED_VALUE_TYPE_KEYWORD));
     return TestWorkflowEnvironment.newInstance(options.build());
@@ -144,7 +145,7 @@ final class TestGroup implements AutoCloseable {
 
   TestWorker startWorker() {
     TestWorker worker =
-        new TestWorker(stubs -> new TemporalHolders(stubs, namespace), _ -> List.of());
+        new TestWorker(stubs -> new TemporalRunLiveness(stubs, namespace), _ -> List.of());
     workers.add(worker);
     return worker;
   }
@@ -156,27 +157,27 @@ final class TestGroup implements AutoCloseable {
   TestWorker startRecordingWorker() {
     TestWorker worker =
         new TestWorker(
-            stubs -> openRuns(stubs).holders(),
-            stubs -> List.of(new RunKeeper(openRuns(stubs), time)));
+            stubs -> openRuns(stubs).liveness(),
+            stubs -> List.of(new RunTrackingInterceptor(openRuns(stubs), time)));
     workers.add(worker);
     return worker;
   }
 
-  OpenRuns openRuns() {
+  OpenRunReconciler openRuns() {
     return openRuns(temporal.getWorkflowServiceStubs());
   }
 
-  private OpenRuns openRuns(WorkflowServiceStubs stubs) {
-    return new OpenRuns(servers.unobserved(), stubs, namespace, time);
+  private OpenRunReconciler openRuns(WorkflowServiceStubs stubs) {
+    return new OpenRunReconciler(servers.unobserved(), stubs, namespace, time);
   }
 
   /** Waits for the run that continues a lost one. */
-  Outcome awaitRestarted(Started lost) throws UnreachableException {
-    RunKey next = runs.continuing(lost.run().workflowId(), lost.run().runId()).orElseThrow();
-    return await(new Started(next, lost.how(), lost.inputHash()));
+  RunOutcome awaitRestarted(StartResult lost) throws UnreachableException {
+    RunKey next = runs.findContinuation(lost.run().workflowId(), lost.run().runId()).orElseThrow();
+    return await(new StartResult(next, lost.mode(), lost.inputHash()));
   }
 
-  Started begin(RunInput<?> input) throws UnreachableException, RefusedException {
+  StartResult begin(RunInput<?> input) throws UnreachableException, BackstayException {
     if (input instanceof ReplicateWorkflow.Input replicate) servers.addArchive(replicate.to());
     if (input instanceof HealWorkflow.Input heal) servers.addArchive(heal.from());
     if (input instanceof SynchronizeWorkflow.Input sync) servers.addArchive(sync.archive());
@@ -204,7 +205,7 @@ final class TestGroup implements AutoCloseable {
         .recordAt("c0", change.volume())
         .filter(record -> record.log().isPresent() && !record.storages().contains(change.to()))
         .ifPresent(record -> {
-          LogPlan log = record.log().get();
+          WriteLogConfig log = record.log().get();
           Standby standby = new Standby(change.to(), "/own/data", log, null, false);
           servers.protect(record.withStandbys(List.of(standby)));
         });
@@ -215,7 +216,7 @@ final class TestGroup implements AutoCloseable {
     servers.addArchive(change.to());
     servers
         .recordAt("c0", change.volume())
-        .filter(record -> !record.copies().contains(change.to()))
+        .filter(record -> !record.allArchives().contains(change.to()))
         .ifPresent(record -> servers.protect(record.withArchive(change.to())));
   }
 
@@ -225,14 +226,14 @@ final class TestGroup implements AutoCloseable {
    *
    * @param json null for no input
    */
-  Started startRaw(String type, String workflowId, String json) {
+  StartResult startRaw(String type, String workflowId, String json) {
     StartWorkflowExecutionRequest.Builder request =
         StartWorkflowExecutionRequest.newBuilder()
             .setNamespace(namespace)
             .setRequestId(workflowId + type)
             .setWorkflowId(workflowId)
             .setWorkflowType(WorkflowType.newBuilder().setName(type))
-            .setTaskQueue(TaskQueue.newBuilder().setName(Runs.TASK_QUEUE));
+            .setTaskQueue(TaskQueue.newBuilder().setName(TemporalRunClient.TASK_QUEUE));
     if (json != null) {
       request.setInput(
           Payloads.newBuilder()
@@ -247,25 +248,25 @@ final class TestGroup implements AutoCloseable {
             .blockingStub()
             .startWorkflowExecution(request.build())
             .getRunId();
-    return new Started(new RunKey(workflowId, runId), Started.How.STARTED, "");
+    return new StartResult(new RunKey(workflowId, runId), StartResult.Mode.STARTED, "");
   }
 
   /** Starts a run that must be refused, and returns the reason. */
-  Refusal refused(RunInput<?> input) throws UnreachableException, RefusedException {
-    Outcome outcome = run(input);
-    if (outcome instanceof Outcome.Failed failed) return failed.refusal();
+  ErrorInfo refused(RunInput<?> input) throws UnreachableException, BackstayException {
+    RunOutcome outcome = run(input);
+    if (outcome instanceof RunOutcome.Failed failed) return failed.error();
     throw new AssertionError("not refused: " + outcome);
   }
 
   /** Starts a run that must succeed, and returns its result. */
   <T> T completed(RunInput<?> input, Class<T> result)
-      throws UnreachableException, RefusedException {
+      throws UnreachableException, BackstayException {
     return completed(begin(input), result);
   }
 
-  <T> T completed(Started started, Class<T> result) throws UnreachableException {
-    Outcome outcome = end(started);
-    if (outcome instanceof Outcome.Completed done) return done.as(result);
+  <T> T completed(StartResult started, Class<T> result) throws UnreachableException {
+    RunOutcome outcome = end(started);
+    if (outcome instanceof RunOutcome.Completed done) return done.resultAs(result);
     throw new AssertionError("not completed: " + outcome);
   }
 
@@ -279,13 +280,13 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Waits until a recovery asks a question. */
-  RecoverWorkflow.Question question(String name) {
-    Recoveries recoveries = new Recoveries(runs);
-    List<RecoverWorkflow.Question> asked = new ArrayList<>();
+  RecoverWorkflow.ApprovalRequest question(String name) {
+    RecoveryApprovalClient recoveries = new RecoveryApprovalClient(runs);
+    List<RecoverWorkflow.ApprovalRequest> asked = new ArrayList<>();
     until(() -> {
       try {
-        recoveries.question(name).ifPresent(asked::add);
-      } catch (RefusedException | UnreachableException e) {
+        recoveries.pendingRequest(name).ifPresent(asked::add);
+      } catch (BackstayException | UnreachableException e) {
         throw new AssertionError(e);
       }
       return !asked.isEmpty();
@@ -293,7 +294,7 @@ final class TestGroup implements AutoCloseable {
     return asked.getFirst();
   }
 
-  RunStatus status(Started started) {
+  RunStatus status(StartResult started) {
     try {
       return runs.status(started.run()).orElseThrow();
     } catch (UnreachableException e) {
@@ -302,11 +303,11 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Starts a run and waits for it to finish. Delays between attempts are skipped. */
-  Outcome run(RunInput<?> input) throws UnreachableException, RefusedException {
+  RunOutcome run(RunInput<?> input) throws UnreachableException, BackstayException {
     return end(begin(input));
   }
 
-  Outcome end(Started started) throws UnreachableException {
+  RunOutcome end(StartResult started) throws UnreachableException {
     try {
       temporal
           .getWorkflowClient()
@@ -322,7 +323,7 @@ final class TestGroup implements AutoCloseable {
    * Waits for a run that somebody else has started, and skips its timers. The test server keeps
    * time locked after a child workflow has failed, so all locks are released while the run sleeps.
    */
-  Outcome end(String workflowId) throws UnreachableException, RefusedException {
+  RunOutcome end(String workflowId) throws UnreachableException, BackstayException {
     var clock = TestServiceGrpc.newBlockingStub(temporal.getWorkflowServiceStubs().getRawChannel());
     AtomicInteger polls = new AtomicInteger();
     until(() -> {
@@ -334,7 +335,7 @@ final class TestGroup implements AutoCloseable {
       return last.hasWorkflowExecutionCompletedEventAttributes()
           || last.hasWorkflowExecutionFailedEventAttributes();
     });
-    return await(new Started(runs.find(workflowId), Started.How.ATTACHED, ""));
+    return await(new StartResult(runs.find(workflowId), StartResult.Mode.ATTACHED, ""));
   }
 
   /** How long a finished run took on Temporal's clock. */
@@ -346,25 +347,25 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Sends a progress update to the run, as its activities do. */
-  void tell(Started started, StepNews news) {
+  void tell(StartResult started, ProgressUpdate news) {
     client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", news);
   }
 
   /** Sends a signal like a user of the web UI. */
-  void signal(Started started, String name, Object... arguments) {
+  void signal(StartResult started, String name, Object... arguments) {
     client().newUntypedWorkflowStub(started.run().workflowId()).signal(name, arguments);
   }
 
   /** The web UI's view of a running run. */
-  String details(Started started) {
+  String details(StartResult started) {
     return client()
         .newUntypedWorkflowStub(started.run().workflowId())
         .query("__temporal_workflow_metadata", WorkflowMetadata.class)
         .getCurrentDetails();
   }
 
-  Outcome await(Started started) throws UnreachableException {
-    Optional<Outcome> outcome = runs.await(started, LONG_ENOUGH);
+  RunOutcome await(StartResult started) throws UnreachableException {
+    Optional<RunOutcome> outcome = runs.await(started, LONG_ENOUGH);
     if (outcome.isEmpty())
       throw new AssertionError(
           "%s does not end: %s%n%s"
@@ -372,11 +373,11 @@ final class TestGroup implements AutoCloseable {
     return outcome.get();
   }
 
-  String show(Started started) throws UnreachableException {
+  String show(StartResult started) throws UnreachableException {
     try {
       return runs.describe(started.run().workflowId()).toString();
-    } catch (RefusedException e) {
-      return e.refusal().toString();
+    } catch (BackstayException e) {
+      return e.error().toString();
     }
   }
 
@@ -389,7 +390,7 @@ final class TestGroup implements AutoCloseable {
    * Cancels the latest run and returns when its workflow code has noticed. The test server loses a
    * run whose activity ends while the workflow requests its cancellation; a real server does not.
    */
-  void cancel(String workflowId) throws UnreachableException, RefusedException {
+  void cancel(String workflowId) throws UnreachableException, BackstayException {
     runs.cancel(new RunKey(workflowId, ""), "a test");
     for (int i = 0; i < 1000 && !hasSeenCancel(workflowId); i++) {
       LockSupport.parkNanos(Duration.ofMillis(5).toNanos());
@@ -426,7 +427,7 @@ final class TestGroup implements AutoCloseable {
     private final WorkerFactory factory;
 
     TestWorker(
-        Function<WorkflowServiceStubs, Holders> holders,
+        Function<WorkflowServiceStubs, RunLiveness> holders,
         Function<WorkflowServiceStubs, List<WorkerInterceptor>> interceptors) {
       stubs =
           WorkflowServiceStubs.newServiceStubs(
@@ -447,10 +448,10 @@ final class TestGroup implements AutoCloseable {
       factory = WorkerFactory.newInstance(client, BackstayWorker.factoryOptions(time, more));
       Worker worker =
           factory.newWorker(
-              Runs.TASK_QUEUE,
+              TemporalRunClient.TASK_QUEUE,
               BackstayWorker.workerOptions(WorkerSettings.TemporalKind.TEST_SERVER));
-      Registration.workflows(worker);
-      Registration.activities(
+      WorkerRegistrar.registerWorkflows(worker);
+      WorkerRegistrar.registerActivities(
           worker,
           servers,
           holders.apply(stubs),

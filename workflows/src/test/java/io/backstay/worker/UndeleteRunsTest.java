@@ -2,8 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Command;
 import io.backstay.workflow.volume.UndeleteWorkflow;
 import org.junit.jupiter.api.AutoClose;
@@ -24,14 +24,14 @@ class UndeleteRunsTest {
   @Test
   void aRunWaitsForAnArchiveThatIsStarting() throws Exception {
     group.servers.refuse(
-        (_, command) -> command instanceof Command.FindRecord,
-        Refusal.of(RefusalCode.STARTING, "a0 is starting"));
+        (_, command) -> command instanceof Command.FindVolumeRecord,
+        ErrorInfo.of(ErrorCode.STARTING, "a0 is starting"));
     assertWaitsUntil(() -> group.servers.refuse((_, _) -> false, null));
   }
 
   private void assertWaitsUntil(Runnable archiveAnswers) throws Exception {
     group.servers.protectDeleted("gone");
-    Started started = group.begin(INPUT);
+    StartResult started = group.begin(INPUT);
     group.until(this::isWaiting);
     archiveAnswers.run();
     assertThat(group.completed(started, UndeleteWorkflow.Result.class).archives())

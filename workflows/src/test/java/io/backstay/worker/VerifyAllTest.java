@@ -19,14 +19,14 @@ class VerifyAllTest {
     group.servers.store("vol0", 100);
     group.servers.interrupt(
         (_, _, command) -> {
-          if (command instanceof Command.Start start && start.volume().equals("vol0"))
+          if (command instanceof Command.StartOperation start && start.volume().equals("vol0"))
             group.servers.holdStill();
         },
         (_, _, _) -> {});
 
-    Started started = group.begin(new VerifyAllWorkflow.Input(null, null));
+    StartResult started = group.begin(new VerifyAllWorkflow.Input(null, null));
     group.until(() -> group.status(started).step().endsWith("(2 of 2)"));
 
-    assertThat(group.status(started).share()).isEqualTo(new RunStatus.Share(300, 100, 400));
+    assertThat(group.status(started).share()).isEqualTo(new RunStatus.ProgressSlice(300, 100, 400));
   }
 }

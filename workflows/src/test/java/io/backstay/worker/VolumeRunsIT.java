@@ -3,8 +3,8 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.Command;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
@@ -51,23 +51,23 @@ class VolumeRunsIT {
 
   @Test
   void aMissingSourceIsRefused() throws Exception {
-    Refusal refusal = group.refused(add("vol1", "n0:/dev/nothing"));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.NOT_FOUND);
+    ErrorInfo error = group.refused(add("vol1", "n0:/dev/nothing"));
+    assertThat(error.code()).isEqualTo(ErrorCode.NOT_FOUND);
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   @Test
   void aStorageMustBeNamedIfThereAreSeveral() throws Exception {
-    Refusal refusal = group.refused(add("vol1", MemoryServers.DEVICE));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(refusal.found()).isEqualTo("s0, s1");
+    ErrorInfo error = group.refused(add("vol1", MemoryServers.DEVICE));
+    assertThat(error.code()).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(error.found()).isEqualTo("s0, s1");
   }
 
   @Test
   void anExistingVolumeIsNotAddedAgain() throws Exception {
     assertThat(group.refused(add("vol0", "n0:" + MemoryServers.DEVICE)).code())
-        .isEqualTo(RefusalCode.ALREADY_EXISTS);
+        .isEqualTo(ErrorCode.ALREADY_EXISTS);
     assertThat(group.servers.points("vol0")).hasSize(2);
   }
 
@@ -81,10 +81,10 @@ class VolumeRunsIT {
   @Test
   void aRefusalByTheArchiveRollsBackTheStorageAndTheCatalog() throws Exception {
     group.servers.refuse(
-        (server, command) -> server.equals("a0") && command instanceof Command.Start,
-        Refusal.of(RefusalCode.WRONG_STATE, "another vol1 is here"));
+        (server, command) -> server.equals("a0") && command instanceof Command.StartOperation,
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "another vol1 is here"));
     assertThat(group.refused(add("vol1", "n0:" + MemoryServers.DEVICE)).code())
-        .isEqualTo(RefusalCode.WRONG_STATE);
+        .isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(group.servers.isAt("s0", "vol1")).isFalse();
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
@@ -113,8 +113,8 @@ class VolumeRunsIT {
     group.completed(
         new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.journal().subList(before, group.servers.journal().size()))
-        .filteredOn(call -> call.endsWith(" Start"))
-        .containsExactly("a0 Start", "s0 Start", "p0 Start");
+        .filteredOn(call -> call.endsWith(" StartOperation"))
+        .containsExactly("a0 StartOperation", "s0 StartOperation", "p0 StartOperation");
     assertThat(group.servers.isProtected("vol1")).isFalse();
   }
 
@@ -147,7 +147,7 @@ class VolumeRunsIT {
   @Test
   void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(group.servers.points("vol0")).hasSize(2);
@@ -158,7 +158,7 @@ class VolumeRunsIT {
         .noneMatch(event -> event.toString().contains(MemoryServers.GRANT_IN_JSON));
   }
 
-  private void awaitQuestion(Started run) {
+  private void awaitQuestion(StartResult run) {
     group.until(() ->
         group
             .status(run)
@@ -169,10 +169,10 @@ class VolumeRunsIT {
   @Test
   void aRunThatIsCancelledBeforeItsApprovalCanNeverBeApproved() throws Exception {
     group.servers.approve(false);
-    Started run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     group.cancel("clear-volume/vol0");
-    assertThat(group.end(run)).isInstanceOf(Outcome.Cancelled.class);
+    assertThat(group.end(run)).isInstanceOf(RunOutcome.Cancelled.class);
     assertThat(group.servers.endedRuns()).containsExactly(run.run().runId());
   }
 
@@ -181,7 +181,7 @@ class VolumeRunsIT {
   void aClearOfAHeldVolumeChangesNothing() throws Exception {
     group.servers.call("a0", new Command.TakeHold("run9/restore", "vol0", 0, Duration.ofHours(1)));
     assertThat(group.refused(new ClearVolumeWorkflow.Input("vol0", null, null)).code())
-        .isEqualTo(RefusalCode.HELD);
+        .isEqualTo(ErrorCode.HELD);
     assertThat(group.servers.points("vol0")).hasSize(2);
     assertThat(group.servers.isAt("s0", "vol0")).isTrue();
     assertThat(group.servers.reservations()).isEmpty();
@@ -203,9 +203,9 @@ class VolumeRunsIT {
             new DeletePointWorkflow.Input("vol0", 0L), DeletePointWorkflow.Result.class);
     assertThat(result.gid()).isZero();
     assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 1L)).code())
-        .isEqualTo(RefusalCode.NEWEST_POINT);
+        .isEqualTo(ErrorCode.NEWEST_POINT);
     assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 9L)).code())
-        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }
 }

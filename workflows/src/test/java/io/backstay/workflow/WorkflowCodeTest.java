@@ -23,7 +23,7 @@ class WorkflowCodeTest {
   /** Workflows and their parts. */
   private static final Pattern CODE =
       Pattern.compile(
-          "(class|record) (\\w+(WorkflowImpl|Steps)|SingleOperation|RunNotes|ChildRuns?)\\b");
+          "(class|record) (\\w+(WorkflowImpl|Steps)|SingleOperationRunner|RunProgressLog|ChildRunner|ChildRunBatch)\\b");
 
   /**
    * The allowed imports of workflow code: values, pure functions, the activities' interfaces and
@@ -32,10 +32,11 @@ class WorkflowCodeTest {
   private static final Pattern ALLOWED =
       Pattern.compile(
           "io\\.backstay\\.(model|policy|workflow)\\..*|io\\.backstay\\.wire\\.Reply"
-              + "|io\\.backstay\\.seam\\.Delays"
-              + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|RefusalFailure|StepNews)"
+              + "|io\\.backstay\\.seam\\.ExponentialBackoff"
+              + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|ApplicationFailures|ProgressUpdate)"
               + "|io\\.temporal\\.((workflow|failure)\\..*|client\\.WorkflowExecutionAlreadyStarted)"
               + "|io\\.temporal\\.activity\\.(ActivityOptions|ActivityCancellationType)"
+              + "|io\\.temporal\\.api\\.enums\\.v1\\.TimeoutType"
               + "|io\\.temporal\\.common\\.(RetryOptions|converter\\.EncodedValues)"
               + "|java\\.time\\.(Duration|Instant)|java\\.util\\.(\\w+|(function|stream)\\.\\w+)"
               + "|(com\\.fasterxml\\.jackson\\.annotation|org\\.jspecify\\.annotations)\\.\\w+");

@@ -1,19 +1,19 @@
 package io.backstay.cli.bucket;
 
+import io.backstay.cli.command.ObjectStoreOptions;
 import io.backstay.cli.command.PassphraseOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.command.StoreOptions;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.status.BucketStatus;
 import io.backstay.diagnosis.Problem;
-import io.backstay.host.bucket.BucketSetup;
+import io.backstay.host.bucket.BucketAdmin;
+import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.model.RefusedException;
-import io.backstay.wire.BucketFacts;
-import io.backstay.workflow.core.Span;
+import io.backstay.wire.BucketInfo;
+import io.backstay.workflow.core.DurationParser;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -42,14 +42,14 @@ public final class BucketCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new BucketCommands())
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new Status().in(shell))
-        .addSubcommand(new Check().in(shell))
-        .addSubcommand(new Resume().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new LoneCommands.Points().in(shell))
-        .addSubcommand(new LoneCommands.Restore().in(shell))
-        .addSubcommand(new LoneCommands.Delete().in(shell));
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new Status().withShell(shell))
+        .addSubcommand(new Check().withShell(shell))
+        .addSubcommand(new Resume().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new StandaloneBucketCommands.Points().withShell(shell))
+        .addSubcommand(new StandaloneBucketCommands.Restore().withShell(shell))
+        .addSubcommand(new StandaloneBucketCommands.Delete().withShell(shell));
   }
 
   /** A command that changes a bucket's settings. */
@@ -61,21 +61,24 @@ public final class BucketCommands {
      * Waits until each archive has uploaded the recovery kit and read it back, then prints the
      * bucket's status. Returns the exit code.
      */
-    int confirm(Map<String, String> missed, String next)
-        throws RefusedException, IOException, InterruptedException {
-      Partial<List<BucketStatus>> checked = shell.client().buckets().check(name, false);
+    int awaitKitUpload(Map<String, String> missed, String next)
+        throws BackstayException, IOException, InterruptedException {
+      PartialResult<List<BucketStatus>> checked = shell.client().buckets().check(name, false);
       BucketStatus bucket = checked.value().getFirst();
       print(
           bucket,
-          _ -> BucketText.of(bucket) + (bucket.trouble().isEmpty() ? "\n\nnext: " + next : ""));
-      return bucket.trouble().isEmpty() ? exit(missed) : Failure.EXIT_FINDINGS;
+          _ ->
+              BucketFormatter.format(bucket)
+                  + (bucket.errors().isEmpty() ? "\n\nnext: " + next : ""));
+      return bucket.errors().isEmpty() ? exitCode(missed) : CommandError.EXIT_FINDINGS;
     }
 
-    int exit(Map<String, String> missed) {
-      missed.forEach((archive, why) ->
-          shell.note(
-              "%s gets the new settings within an hour of its return: %s".formatted(archive, why)));
-      return missed.isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+    int exitCode(Map<String, String> missed) {
+      missed.forEach((archive, reason) ->
+          shell.printProgress(
+              "%s gets the new settings within an hour of its return: %s"
+                  .formatted(archive, reason)));
+      return missed.isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
     }
   }
 
@@ -110,21 +113,21 @@ public final class BucketCommands {
             "The archives that use the bucket. Default: all, including those added later.")
     private List<String> archives = List.of();
 
-    @Mixin private StoreOptions store;
+    @Mixin private ObjectStoreOptions store;
     @Mixin private PassphraseOption passphrase;
 
     @Override
     public Integer call() throws Exception {
-      BucketAddress address = store.address(url);
+      BucketAddress address = store.parseAddress(url);
       Optional<Duration> locked = Optional.ofNullable(lock).map(Add::parseLock);
-      BucketSetup setup = shell.localGroup().buckets();
+      BucketAdmin setup = shell.localGroup().buckets();
       Optional<BucketCredentials> credentials = store.credentials(shell, address);
       if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
         throw new IllegalArgumentException(
             "temporary credentials would expire; the archives need an access key without a session token");
-      var wanted = new BucketSetup.Wanted(name, address, credentials, locked, archives);
-      return confirm(
-          setup.add(wanted, passphrase.groupKey(shell, "add the bucket " + name)),
+      var addRequest = new BucketAdmin.AddRequest(name, address, credentials, locked, archives);
+      return awaitKitUpload(
+          setup.add(addRequest, passphrase.groupKey(shell, "add the bucket " + name)),
           "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
               .formatted(name));
     }
@@ -132,8 +135,8 @@ public final class BucketCommands {
     /** Locks are extended once a day, so a shorter one would lapse in between. */
     private static Duration parseLock(String text) {
       if (text.equals("off")) return Duration.ZERO;
-      Duration lock = Span.parse(text);
-      if (lock.compareTo(BucketFacts.CHECK_EVERY.multipliedBy(2)) >= 0) return lock;
+      Duration lock = DurationParser.parse(text);
+      if (lock.compareTo(BucketInfo.CHECK_INTERVAL.multipliedBy(2)) >= 0) return lock;
       throw new IllegalArgumentException("--lock %s: a lock must last at least 2d".formatted(text));
     }
   }
@@ -149,9 +152,9 @@ public final class BucketCommands {
 
     @Override
     public Integer call() throws Exception {
-      Partial<List<BucketStatus>> found = shell.client().buckets().status(name);
-      shell.output().list(found.value(), () -> BucketText.of(found.value()));
-      return BucketText.exit(shell, found);
+      PartialResult<List<BucketStatus>> found = shell.client().buckets().status(name);
+      shell.output().printList(found.value(), () -> BucketFormatter.format(found.value()));
+      return BucketFormatter.reportUnreachable(shell, found);
     }
   }
 
@@ -172,20 +175,22 @@ public final class BucketCommands {
 
     @Override
     public Integer call() throws Exception {
-      Partial<List<BucketStatus>> checked = shell.client().buckets().check(name, acknowledge);
+      PartialResult<List<BucketStatus>> checked = shell.client().buckets().check(name, acknowledge);
       List<Problem> problems = shell.client().buckets().problems(name);
       BucketStatus bucket = checked.value().getFirst();
       print(
-          new Checked(bucket, problems.stream().map(Problem::line).toList()),
-          _ -> BucketText.checked(bucket, problems));
-      return problems.isEmpty() ? BucketText.exit(shell, checked) : Failure.EXIT_FINDINGS;
+          new CheckResult(bucket, problems.stream().map(Problem::summary).toList()),
+          _ -> BucketFormatter.formatCheck(bucket, problems));
+      return problems.isEmpty()
+          ? BucketFormatter.reportUnreachable(shell, checked)
+          : CommandError.EXIT_FINDINGS;
     }
   }
 
   /**
    * @param findings one line for each; {@code doctor} explains them
    */
-  record Checked(BucketStatus bucket, List<String> findings) {}
+  record CheckResult(BucketStatus bucket, List<String> findings) {}
 
   @Command(
       name = "resume",
@@ -195,7 +200,7 @@ public final class BucketCommands {
   static final class Resume extends Change {
     @Override
     public Integer call() throws Exception {
-      return confirm(
+      return awaitKitUpload(
           shell.localGroup().buckets().resume(name),
           "schedules upload again by themselves; to upload now: backstay replicate VOLUME --to "
               + name);
@@ -212,13 +217,13 @@ public final class BucketCommands {
     public Integer call() throws Exception {
       Map<String, String> missed = shell.localGroup().buckets().remove(name);
       print(
-          new Removed(name),
+          new RemoveResult(name),
           _ ->
               "%s was removed, and nothing in it was deleted; also remove the schedules that name it"
                   .formatted(name));
-      return exit(missed);
+      return exitCode(missed);
     }
   }
 
-  record Removed(String bucket) {}
+  record RemoveResult(String bucket) {}
 }

@@ -1,20 +1,20 @@
 package io.backstay.cli.catalog;
 
 import io.backstay.catalog.RaftFiles;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.device.FileDirectory;
+import io.backstay.host.join.CatalogNodeAdmin;
 import io.backstay.host.join.CatalogRecovery;
-import io.backstay.host.join.NodeChanges;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.seam.Directory;
 import io.backstay.server.CatalogCopy;
@@ -54,12 +54,12 @@ public final class CatalogCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new CatalogCommands())
-        .addSubcommand(new Status().in(shell))
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new Export().in(shell))
-        .addSubcommand(new Inspect().in(shell))
-        .addSubcommand(new Recover().in(shell));
+        .addSubcommand(new Status().withShell(shell))
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new Export().withShell(shell))
+        .addSubcommand(new Inspect().withShell(shell))
+        .addSubcommand(new Recover().withShell(shell));
   }
 
   @Command(
@@ -71,9 +71,10 @@ public final class CatalogCommands {
   static final class Status extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      CatalogStatus status = print(shell.client().catalog().status(), CatalogText::status);
-      if (status.leader().isEmpty()) return RefusalCode.UNREACHABLE.exitCode();
-      return status.isHealthy() ? 0 : Failure.EXIT_PARTIAL;
+      CatalogStatus status =
+          print(shell.client().catalog().status(), CatalogFormatter::formatStatus);
+      if (status.leader().isEmpty()) return ErrorCode.UNREACHABLE.exitCode();
+      return status.isHealthy() ? 0 : CommandError.EXIT_PARTIAL;
     }
   }
 
@@ -100,13 +101,15 @@ public final class CatalogCommands {
 
     @Override
     public Integer call() throws Exception {
-      NodeChanges changes = new NodeChanges(shell.localGroup(), shell.time(), shell::note);
+      CatalogNodeAdmin changes =
+          new CatalogNodeAdmin(shell.localGroup(), shell.env(), shell::printProgress);
       print(
           changes.add(
-              new TreeSet<>(hosts), spare ? NodeChanges.Duty.SPARE : NodeChanges.Duty.STANDBY),
+              new TreeSet<>(hosts),
+              spare ? CatalogNodeAdmin.ReserveRole.SPARE : CatalogNodeAdmin.ReserveRole.STANDBY),
           status ->
               "%s%n%nnext: backstay doctor shows what the loss of one host would still stop"
-                  .formatted(CatalogText.status(status)));
+                  .formatted(CatalogFormatter.formatStatus(status)));
       return 0;
     }
   }
@@ -125,9 +128,9 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          new NodeChanges(shell.localGroup(), shell.time(), shell::note)
+          new CatalogNodeAdmin(shell.localGroup(), shell.env(), shell::printProgress)
               .remove(new TreeSet<>(hosts)),
-          CatalogText::status);
+          CatalogFormatter::formatStatus);
       return 0;
     }
   }
@@ -143,23 +146,23 @@ public final class CatalogCommands {
     @Parameters(paramLabel = "FILE", description = "The file to write.")
     private Path file;
 
-    record Exported(String path, CatalogMark mark, int volumes) {}
+    record Result(String path, CatalogVersion mark, int volumes) {}
 
     @Override
     public Integer call() throws Exception {
       if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.NOT_EMPTY, "%s exists".formatted(file))
                 .attempted("export the catalog")
                 .next("choose a new file name"));
       Reply.CatalogRecords records = shell.client().catalog().records();
       Files.write(
           file,
-          new CatalogCopy(shell.time().now(), records).encode(),
+          new CatalogCopy(shell.env().now(), records).encode(),
           StandardOpenOption.CREATE_NEW,
           StandardOpenOption.SYNC);
       print(
-          new Exported(file.toString(), records.mark(), records.protections().size()),
+          new Result(file.toString(), records.version(), records.volumeRecords().size()),
           done -> "%s contains %s".formatted(done.path(), done.mark()));
       return 0;
     }
@@ -169,7 +172,7 @@ public final class CatalogCommands {
    * @param isNewest whether no other directory has a higher term, or the same term and a higher
    *     index
    */
-  record Inspected(RaftFiles.Inspection files, boolean isNewest) {}
+  record InspectResult(RaftFiles.Inspection files, boolean isNewest) {}
 
   @Command(
       name = "inspect",
@@ -193,30 +196,29 @@ public final class CatalogCommands {
           Comparator.comparingLong(RaftFiles.Inspection::lastTerm)
               .thenComparingLong(RaftFiles.Inspection::lastIndex);
       RaftFiles.Inspection newest = Collections.max(all, order);
-      List<Inspected> inspected =
+      List<InspectResult> inspected =
           all.stream()
               .map(one ->
-                  new Inspected(one, one.mark().isPresent() && order.compare(one, newest) == 0))
+                  new InspectResult(one, one.mark().isPresent() && order.compare(one, newest) == 0))
               .toList();
-      shell.output().list(inspected, () -> CatalogText.inspections(inspected));
+      shell.output().printList(inspected, () -> CatalogFormatter.formatInspections(inspected));
       return all.stream().anyMatch(one -> one.damage().isPresent())
-          ? RefusalCode.CORRUPT.exitCode()
+          ? ErrorCode.CORRUPT.exitCode()
           : 0;
     }
 
-    private static RaftFiles.Inspection inspect(Path given) throws IOException, RefusedException {
-      Path below = given.resolve(Role.CATALOG.word());
+    private static RaftFiles.Inspection inspect(Path given) throws IOException, BackstayException {
+      Path below = given.resolve(Role.CATALOG.externalName());
       Path directory = Files.isDirectory(below) ? below : given;
       if (Files.isDirectory(directory)) {
-        Directory files = FileDirectory.at(directory);
+        Directory files = FileDirectory.openOrCreate(directory);
         RaftFiles.Inspection found = RaftFiles.inspect(files);
-        if (RaftFiles.isIn(files) || found.mark().isPresent() || found.damage().isPresent())
+        if (RaftFiles.existsIn(files) || found.mark().isPresent() || found.damage().isPresent())
           return found;
       }
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.NOT_FOUND,
-                  "%s is not the directory of a catalog node".formatted(given))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.NOT_FOUND, "%s is not the directory of a catalog node".formatted(given))
               .attempted("inspect " + given)
               .next("specify a directory such as servers/c0 in a group's directory"));
     }
@@ -263,26 +265,29 @@ public final class CatalogCommands {
     /**
      * @param adopted volumes that were taken from the servers, because there was no copy
      */
-    record Recovered(CatalogRecovery.Plan plan, boolean isDone, List<String> adopted) {}
+    record Result(CatalogRecovery.Plan plan, boolean isDone, List<String> adopted) {}
 
     @Override
     public Integer call() throws Exception {
-      CatalogRecovery recovery = new CatalogRecovery(shell.localGroup(), shell.time(), shell::note);
+      CatalogRecovery recovery =
+          new CatalogRecovery(shell.localGroup(), shell.env(), shell::printProgress);
       var request = new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export);
       CatalogRecovery.Plan plan = recovery.plan(request);
       if (dryRun.isSet()) {
-        print(new Recovered(plan, false, List.of()), shown -> CatalogText.plan(shown.plan()));
+        print(
+            new Result(plan, false, List.of()), shown -> CatalogFormatter.formatPlan(shown.plan()));
         return 0;
       }
-      shell.output().say(CatalogText.plan(plan));
+      shell.output().printMessage(CatalogFormatter.formatPlan(plan));
       if (!yes.isSet()) {
-        new Confirmation(shell).ask("catalog", "any changes to the catalog that this state lacks");
+        new ConfirmationPrompt(shell)
+            .confirm("catalog", "any changes to the catalog that this state lacks");
         // A leader may have been elected, or may have committed changes, while the question was
         // open.
         plan = recovery.plan(request);
       }
       print(
-          new Recovered(plan, true, recovery.run(plan)),
+          new Result(plan, true, recovery.run(plan)),
           done ->
               "the catalog runs again, with one node%s%nnext: backstay doctor; then add nodes again: backstay catalog add HOST HOST"
                   .formatted(

@@ -13,7 +13,7 @@ public final class DetachOption {
     return detach;
   }
 
-  public RunPrinter.Stay stay() {
-    return detach ? RunPrinter.Stay.DETACH : RunPrinter.Stay.FOLLOW;
+  public RunPrinter.WaitMode stay() {
+    return detach ? RunPrinter.WaitMode.DETACH : RunPrinter.WaitMode.FOLLOW;
   }
 }

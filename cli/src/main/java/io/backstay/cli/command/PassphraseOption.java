@@ -1,12 +1,12 @@
 package io.backstay.cli.command;
 
-import io.backstay.host.group.KitCopies;
+import io.backstay.host.group.KitCopyStore;
 import io.backstay.host.kit.KitKey;
-import io.backstay.host.kit.Passphrase;
+import io.backstay.host.kit.PassphraseValidator;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,63 +28,63 @@ public final class PassphraseOption {
   /**
    * @param attempted what the passphrase is needed for
    */
-  public char[] read(Shell shell, String attempted) throws IOException, RefusedException {
+  public char[] read(Shell shell, String attempted) throws IOException, BackstayException {
     if (file != null) return Files.readAllLines(file).stream().findFirst().orElse("").toCharArray();
     return prompt(shell, "Recovery kit passphrase: ", attempted);
   }
 
   /** Reads a passphrase that the user is choosing now, and refuses a weak one. */
-  private char[] readNew(Shell shell, String attempted) throws IOException, RefusedException {
+  private char[] readNew(Shell shell, String attempted) throws IOException, BackstayException {
     char[] chosen = read(shell, attempted);
-    Optional<String> weakness = Passphrase.weakness(chosen);
+    Optional<String> weakness = PassphraseValidator.findWeakness(chosen);
     if (weakness.isPresent())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, weakness.get())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, weakness.get())
               .attempted(attempted)
               .next("choose four or more unrelated words"));
     return chosen;
   }
 
   /** Reads a new passphrase, and refuses a weak one. A typed one must be repeated. */
-  public char[] readNewTwice(Shell shell, String attempted) throws IOException, RefusedException {
+  public char[] readNewTwice(Shell shell, String attempted) throws IOException, BackstayException {
     char[] chosen = readNew(shell, attempted);
     if (file != null || Arrays.equals(chosen, prompt(shell, "Repeat the passphrase: ", attempted)))
       return chosen;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "the two passphrases differ").attempted(attempted));
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "the two passphrases differ").attempted(attempted));
   }
 
   /**
    * The key for the group's recovery kits. If a passphrase is set, the user must know it, so that a
    * typo cannot replace it. Otherwise, the user chooses one.
    */
-  public KitKey groupKey(Shell shell, String attempted) throws IOException, RefusedException {
+  public KitKey groupKey(Shell shell, String attempted) throws IOException, BackstayException {
     Optional<KitKey> stored = KitKey.read(shell.layout().directory());
-    List<byte[]> kits = stored.isPresent() ? List.of() : KitCopies.withPassphrase(shell.layout());
+    List<byte[]> kits =
+        stored.isPresent() ? List.of() : KitCopyStore.readProtectedKits(shell.layout());
     if (stored.filter(KitKey::hasPassphrase).isEmpty() && kits.isEmpty())
-      return KitKey.of(readNewTwice(shell, attempted), shell.time().random());
+      return KitKey.of(readNewTwice(shell, attempted), shell.env().random());
     char[] typed = read(shell, attempted);
-    if (stored.isPresent() && stored.get().isFrom(typed)) return stored.get();
+    if (stored.isPresent() && stored.get().matchesPassphrase(typed)) return stored.get();
     // Without the stored key, only the kits show whether the passphrase is right.
     for (byte[] kit : kits) {
-      KitKey key = RecoveryKit.key(kit, typed);
-      if (RecoveryKit.opens(key, kit)) return key;
+      KitKey key = RecoveryKit.deriveKey(kit, typed);
+      if (RecoveryKit.canDecrypt(key, kit)) return key;
     }
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.NOT_AUTHORISED,
-                "this is not the passphrase of the group's recovery kit")
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.NOT_AUTHORISED, "this is not the passphrase of the group's recovery kit")
             .attempted(attempted)
             .next("try again, or set a new passphrase: backstay kit passphrase"));
   }
 
   private static char[] prompt(Shell shell, String question, String attempted)
-      throws RefusedException {
-    Console console = shell.answers() ? System.console() : null;
+      throws BackstayException {
+    Console console = shell.isInteractive() ? System.console() : null;
     char[] typed = console == null ? null : console.readPassword(question);
     if (typed != null) return typed;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "no passphrase was provided")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "no passphrase was provided")
             .attempted(attempted)
             .next("add --passphrase-file FILE"));
   }

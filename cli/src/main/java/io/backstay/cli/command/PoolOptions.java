@@ -1,7 +1,7 @@
 package io.backstay.cli.command;
 
 import io.backstay.host.group.DiskOptions;
-import io.backstay.model.PoolScheme;
+import io.backstay.model.ErasureScheme;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class PoolOptions {
   private Optional<String> code = Optional.empty();
 
   public DiskOptions options() {
-    List<DiskOptions.Given> given = new ArrayList<>();
+    List<DiskOptions.DiskArgument> given = new ArrayList<>();
     for (String text : disks) {
       Matcher named = NAMED.matcher(text);
       Optional<String> archive = named.matches() ? Optional.of(named.group(1)) : Optional.empty();
@@ -37,9 +37,10 @@ public final class PoolOptions {
         if (path.isEmpty())
           throw new IllegalArgumentException("--disks '%s' contains an empty path".formatted(text));
         given.add(
-            new DiskOptions.Given(archive, Path.of(path).toAbsolutePath().normalize().toString()));
+            new DiskOptions.DiskArgument(
+                archive, Path.of(path).toAbsolutePath().normalize().toString()));
       }
     }
-    return new DiskOptions(given, code.map(PoolScheme::parse));
+    return new DiskOptions(given, code.map(ErasureScheme::parse));
   }
 }

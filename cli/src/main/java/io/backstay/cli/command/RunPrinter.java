@@ -1,12 +1,12 @@
 package io.backstay.cli.command;
 
-import io.backstay.cli.terminal.Progress;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.run.Completed;
-import io.backstay.client.run.Follower;
+import io.backstay.cli.terminal.ProgressPrinter;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.run.CompletedRun;
+import io.backstay.client.run.RunAwaiter;
 import io.backstay.client.run.RunHandle;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.worker.RunKey;
 import io.backstay.workflow.placement.DrainWorkflow;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
@@ -17,10 +17,10 @@ import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.io.IOException;
 
 /** Follows runs, shows their progress and prints their results. */
-public record RunPrinter(Shell shell) implements Follower {
+public record RunPrinter(Shell shell) implements RunAwaiter {
 
   /** Whether the command waits for the run to finish. */
-  public enum Stay {
+  public enum WaitMode {
     FOLLOW,
     DETACH
   }
@@ -31,17 +31,17 @@ public record RunPrinter(Shell shell) implements Follower {
    * @param state always {@code RUNNING}
    * @param how {@code STARTED}, or {@code ATTACHED} if the same run was already in progress
    */
-  record Detached(String workflowId, String runId, String state, String how) {}
+  record DetachedResult(String workflowId, String runId, String state, String how) {}
 
-  /** Prints a run's result, or only its id with {@link Stay#DETACH}. Returns the exit code. */
-  public int print(RunHandle<?> run, Stay stay)
-      throws RefusedException, IOException, InterruptedException {
-    if (stay == Stay.FOLLOW) return print(follow(run));
+  /** Prints a run's result, or only its id with {@link WaitMode#DETACH}. Returns the exit code. */
+  public int print(RunHandle<?> run, WaitMode waitMode)
+      throws BackstayException, IOException, InterruptedException {
+    if (waitMode == WaitMode.FOLLOW) return print(follow(run));
     RunKey key = run.key();
     shell
         .output()
-        .object(
-            new Detached(key.workflowId(), key.runId(), "RUNNING", run.how().name()),
+        .printObject(
+            new DetachedResult(key.workflowId(), key.runId(), "RUNNING", run.startMode().name()),
             () ->
                 "%s; to follow the run: backstay run wait %s"
                     .formatted(announcement(run), key.workflowId()));
@@ -49,41 +49,44 @@ public record RunPrinter(Shell shell) implements Follower {
   }
 
   /** Returns the exit code. */
-  public int print(Completed<?> run) {
+  public int print(CompletedRun<?> run) {
     shell
         .output()
-        .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
+        .printObject(
+            run,
+            () -> ResultFormatter.format(run.result()).orElse(run.workflowId() + " completed"));
     return exitCode(run);
   }
 
   /** A run can complete without achieving everything. */
-  public static int exitCode(Completed<?> run) {
+  public static int exitCode(CompletedRun<?> run) {
     return switch (run.result()) {
-      case RecoverGroupWorkflow.Result result when result.needsOperator() -> Failure.EXIT_FINDINGS;
-      case VerifySourceWorkflow.Result result when !result.proven() -> Failure.EXIT_PARTIAL;
+      case RecoverGroupWorkflow.Result result when result.needsOperator() ->
+          CommandError.EXIT_FINDINGS;
+      case VerifySourceWorkflow.Result result when !result.proven() -> CommandError.EXIT_PARTIAL;
       case NewCopiesWorkflow.Result result
           when !result.failed().isEmpty() || !result.waiting().isEmpty() ->
-          Failure.EXIT_PARTIAL;
-      case DrainWorkflow.Result result when !result.failed().isEmpty() -> Failure.EXIT_PARTIAL;
+          CommandError.EXIT_PARTIAL;
+      case DrainWorkflow.Result result when !result.failed().isEmpty() -> CommandError.EXIT_PARTIAL;
       case ChangeDiskWorkflow.Result result when result.pool().lostFiles() > 0 ->
-          RefusalCode.CORRUPT.exitCode();
-      case ChangeDiskWorkflow.Result result when result.isPartial() -> Failure.EXIT_PARTIAL;
+          ErrorCode.CORRUPT.exitCode();
+      case ChangeDiskWorkflow.Result result when result.isPartial() -> CommandError.EXIT_PARTIAL;
       case CheckObjectsWorkflow.Result result when result.found().damaged() > 0 ->
-          RefusalCode.CORRUPT.exitCode();
+          ErrorCode.CORRUPT.exitCode();
       default -> 0;
     };
   }
 
   @Override
-  public <R> Completed<R> follow(RunHandle<R> run)
-      throws RefusedException, IOException, InterruptedException {
-    shell.note(announcement(run));
+  public <R> CompletedRun<R> follow(RunHandle<R> run)
+      throws BackstayException, IOException, InterruptedException {
+    shell.printProgress(announcement(run));
     return await(run);
   }
 
   private static String announcement(RunHandle<?> run) {
     String how =
-        switch (run.how()) {
+        switch (run.startMode()) {
           case STARTED -> "started";
           case ATTACHED -> "is already running; attached to the existing run";
         };
@@ -91,15 +94,16 @@ public record RunPrinter(Shell shell) implements Follower {
   }
 
   /** Like {@link #follow}, without announcing the run. */
-  public <R> Completed<R> await(RunHandle<R> run)
-      throws RefusedException, IOException, InterruptedException {
-    boolean isWatched = shell.watched() && !shell.output().format().forMachines();
-    Progress bar =
-        new Progress(shell.err(), isWatched ? Progress.Device.TERMINAL : Progress.Device.FILE);
-    try (AtExit _ = Detach.onInterrupt(shell.output(), run.key().workflowId())) {
-      return run.await(bar.askEvery(), seen -> bar.show(seen, shell.time().nanos()));
+  public <R> CompletedRun<R> await(RunHandle<R> run)
+      throws BackstayException, IOException, InterruptedException {
+    boolean isWatched = shell.isStderrTerminal() && !shell.output().format().isMachineReadable();
+    ProgressPrinter bar =
+        new ProgressPrinter(
+            shell.err(), isWatched ? ProgressPrinter.Mode.TERMINAL : ProgressPrinter.Mode.FILE);
+    try (ShutdownHook _ = DetachNotice.onInterrupt(shell.output(), run.key().workflowId())) {
+      return run.await(bar.pollInterval(), seen -> bar.show(seen, shell.env().nanoTime()));
     } finally {
-      bar.end();
+      bar.finish();
     }
   }
 }

@@ -2,17 +2,17 @@ package io.backstay.cli.command;
 
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.OutputFormat;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.GroupClient;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.attach.LocalAttachments;
+import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ServerUser;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -27,22 +27,18 @@ public final class Shell {
   private final PrintStream out;
   private final PrintStream err;
   private final Map<String, String> environment;
-  private final Time time;
+  private final Env env;
   private OutputFormat format = OutputFormat.TEXT;
   private Optional<Path> directory = Optional.empty();
   private Optional<LocalGroup> local = Optional.empty();
 
   public Shell(
-      InputStream in,
-      PrintStream out,
-      PrintStream err,
-      Map<String, String> environment,
-      Time time) {
+      InputStream in, PrintStream out, PrintStream err, Map<String, String> environment, Env env) {
     this.in = in;
     this.out = out;
     this.err = err;
     this.environment = environment;
-    this.time = time;
+    this.env = env;
   }
 
   public void format(OutputFormat chosen) {
@@ -69,8 +65,8 @@ public final class Shell {
     return err;
   }
 
-  public Time time() {
-    return time;
+  public Env env() {
+    return env;
   }
 
   /** The user who typed the command, even under sudo. */
@@ -79,33 +75,36 @@ public final class Shell {
   }
 
   /** The search path for programs. */
-  public String path() {
+  public String searchPath() {
     return environment.getOrDefault("PATH", "");
   }
 
   /** The value of --dir. */
-  public Optional<Path> chosenDirectory() {
+  public Optional<Path> directoryOption() {
     return directory;
   }
 
-  public boolean debugging() {
+  public boolean isDebugEnabled() {
     return environment.containsKey("BACKSTAY_DEBUG");
   }
 
-  public Launch launch() {
-    return Launch.asThisProcess();
+  public ProcessLauncher launcher() {
+    return ProcessLauncher.fromCurrentProcess();
   }
 
   /** The value of --dir, else BACKSTAY_DIR, else a path below XDG_DATA_HOME or ~/.local/share. */
-  public Layout layout() {
-    return new Layout(directory.or(this::fromEnvironment).orElseGet(this::usual));
+  public GroupLayout layout() {
+    return new GroupLayout(directory.or(this::fromEnvironment).orElseGet(this::defaultDirectory));
   }
 
   /** Whether a command in a fresh login shell would find the group without --dir. */
   public boolean isDefaultDirectory() {
     // The package's launcher sets BACKSTAY_DIR for root.
-    Path found = fromEnvironment().filter(ServerUser.PACKAGED_GROUP::equals).orElseGet(this::usual);
-    return layout().equals(new Layout(found));
+    Path found =
+        fromEnvironment()
+            .filter(ServerUser.PACKAGED_GROUP::equals)
+            .orElseGet(this::defaultDirectory);
+    return layout().equals(new GroupLayout(found));
   }
 
   private Optional<Path> fromEnvironment() {
@@ -114,7 +113,7 @@ public final class Shell {
         .map(Path::of);
   }
 
-  private Path usual() {
+  private Path defaultDirectory() {
     String share = environment.get("XDG_DATA_HOME");
     String home = environment.getOrDefault("HOME", System.getProperty("user.home"));
     Path above = share == null || share.isBlank() ? Path.of(home, ".local/share") : Path.of(share);
@@ -124,34 +123,34 @@ public final class Shell {
   /**
    * The running group in the directory.
    *
-   * @throws RefusedException see {@link LocalGroup#running}
+   * @throws BackstayException see {@link LocalGroup#requireRunning}
    */
-  public GroupFile group() throws RefusedException, IOException {
-    return localGroup().running();
+  public GroupFile group() throws BackstayException, IOException {
+    return localGroup().requireRunning();
   }
 
   /** Whether stderr is a terminal. */
-  public boolean watched() {
+  public boolean isStderrTerminal() {
     return isTerminal(2);
   }
 
   /** Whether stdin is a terminal, so that a person can answer questions. */
-  public boolean answers() {
+  public boolean isInteractive() {
     return isTerminal(0);
   }
 
   /** Whether another program reads stdout. */
   public boolean isPiped() {
-    return file(1).startsWith("pipe:");
+    return descriptorTarget(1).startsWith("pipe:");
   }
 
   private boolean isTerminal(int descriptor) {
     if ("dumb".equals(environment.get("TERM"))) return false;
-    String file = file(descriptor);
+    String file = descriptorTarget(descriptor);
     return file.startsWith("/dev/pts/") || file.startsWith("/dev/tty");
   }
 
-  private static String file(int descriptor) {
+  private static String descriptorTarget(int descriptor) {
     try {
       return Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
     } catch (IOException e) {
@@ -169,23 +168,24 @@ public final class Shell {
   LocalGroup openGroup() {
     return new LocalGroup(
         layout(),
-        launch(),
-        time,
+        launcher(),
+        env,
         "backstay up" + directory.map(chosen -> " --dir " + chosen).orElse(""));
   }
 
   /**
    * The API of the running group.
    *
-   * @throws RefusedException see {@link LocalGroup#running}
+   * @throws BackstayException see {@link LocalGroup#requireRunning}
    */
-  public GroupClient client() throws RefusedException, IOException {
+  public GroupClient client() throws BackstayException, IOException {
     return localGroup().client();
   }
 
   /** The group's attached volumes on this host, whether or not the group is running. */
-  public LocalAttachments attachments() throws RefusedException, IOException {
-    return new LocalAttachments(layout(), localGroup().read(), new Tools(path()), time);
+  public AttachmentRegistry attachments() throws BackstayException, IOException {
+    return new AttachmentRegistry(
+        layout(), localGroup().readGroupFile(), new ProgramRunner(searchPath()), env);
   }
 
   /** Called when a command has ended. */
@@ -195,7 +195,7 @@ public final class Shell {
   }
 
   /** Prints a progress message to stderr, with times in the local time zone. */
-  public void note(String message) {
-    output().say("backstay: " + Quantity.times(message));
+  public void printProgress(String message) {
+    output().printMessage("backstay: " + UnitFormat.localizeTimes(message));
   }
 }

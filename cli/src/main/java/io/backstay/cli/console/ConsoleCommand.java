@@ -3,9 +3,9 @@ package io.backstay.cli.console;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.client.GroupClient;
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.model.Pass;
+import io.backstay.model.AccessToken;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import java.net.URI;
@@ -32,28 +32,28 @@ public final class ConsoleCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     GroupClient client = shell.client();
-    Partial<ConsoleClient.Link> result =
+    PartialResult<ConsoleClient.SignInLink> result =
         client
             .console()
-            .link(
-                options.pass(shell, Pass.Use.LINK),
+            .issueLink(
+                options.pass(shell, AccessToken.Kind.LINK),
                 client.probe().host().servers().stream().map(ServerRecord::name).toList());
-    ConsoleClient.Link link = result.value();
-    if (shell.watched() && shell.output().format() == OutputFormat.TEXT)
-      shell.err().writeBytes(QrCode.of(link.url()).getBytes(StandardCharsets.UTF_8));
-    print(link, ConsoleClient.Link::url);
-    link.otherUrls().forEach(url -> shell.note("or, at another gateway: " + url));
-    shell.note(
-        "open the link within 5 minutes; it works once. " + PassOptions.describe(link.pass()));
+    ConsoleClient.SignInLink link = result.value();
+    if (shell.isStderrTerminal() && shell.output().format() == OutputFormat.TEXT)
+      shell.err().writeBytes(QrCode.render(link.url()).getBytes(StandardCharsets.UTF_8));
+    print(link, ConsoleClient.SignInLink::url);
+    link.otherUrls().forEach(url -> shell.printProgress("or, at another gateway: " + url));
+    shell.printProgress(
+        "open the link within 5 minutes; it works once. " + PassOptions.describe(link.claims()));
     URI address = URI.create(link.url());
     if (WebAddress.isLoopback(ServerRecord.hostOf(address.getAuthority())) && address.getPort() > 0)
-      shell.note(
+      shell.printProgress(
           "to open it on another computer, first run there: ssh -N -L %1$s:%1$s HOST"
               .formatted(address.getAuthority()));
     result
         .missing()
-        .forEach((gateway, why) ->
-            shell.note("the link does not work at %s: %s".formatted(gateway, why)));
+        .forEach((gateway, reason) ->
+            shell.printProgress("the link does not work at %s: %s".formatted(gateway, reason)));
     return 0;
   }
 }

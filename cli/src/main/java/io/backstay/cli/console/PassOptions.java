@@ -1,10 +1,10 @@
 package io.backstay.cli.console;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.model.Pass;
-import io.backstay.workflow.core.Span;
+import io.backstay.model.AccessToken;
+import io.backstay.workflow.core.DurationParser;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -35,7 +35,7 @@ final class PassOptions {
       paramLabel = "NAMES",
       description =
           "Limit the pass to these volumes, separated by commas; * matches any characters.")
-  private String volumes = Pass.ALL_VOLUMES;
+  private String volumes = AccessToken.ALL_VOLUMES;
 
   @Option(
       names = "--for",
@@ -44,40 +44,46 @@ final class PassOptions {
           "End the pass after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
   private String lifetime;
 
-  ConsoleClient.NewPass pass(Shell shell, Pass.Use use) {
-    Set<Pass.Right> wanted =
+  ConsoleClient.TokenRequest pass(Shell shell, AccessToken.Kind kind) {
+    Set<AccessToken.Right> wanted =
         !rights.isEmpty()
             ? rights.stream().map(PassOptions::right).collect(Collectors.toSet())
-            : use == Pass.Use.LINK ? EnumSet.allOf(Pass.Right.class) : EnumSet.of(Pass.Right.SEE);
+            : kind == AccessToken.Kind.LINK
+                ? EnumSet.allOf(AccessToken.Right.class)
+                : EnumSet.of(AccessToken.Right.SEE);
     // The console is useless without its overview.
-    if (use == Pass.Use.LINK && !wanted.contains(Pass.Right.SEE))
+    if (kind == AccessToken.Kind.LINK && !wanted.contains(AccessToken.Right.SEE))
       throw new IllegalArgumentException("a link needs the right 'see'; add it to --may");
     String user = shell.user().replaceAll("[^A-Za-z0-9_-]", "-").replaceFirst("^[_-]+", "");
-    return new ConsoleClient.NewPass(
+    return new ConsoleClient.TokenRequest(
         name != null ? name : user,
         wanted,
         volumes,
-        Optional.ofNullable(lifetime).map(Span::parse));
+        Optional.ofNullable(lifetime).map(DurationParser::parse));
   }
 
-  private static Pass.Right right(String word) {
-    return Stream.of(Pass.Right.values())
-        .filter(right -> right.word().equals(word))
+  private static AccessToken.Right right(String word) {
+    return Stream.of(AccessToken.Right.values())
+        .filter(right -> right.externalName().equals(word))
         .findFirst()
         .orElseThrow(() ->
             new IllegalArgumentException(
                 "'%s' is not a right: use see, run or files".formatted(word)));
   }
 
-  static String describe(Pass pass) {
+  static String describe(AccessToken token) {
     return "%s may %s%s"
-        .formatted(pass.holder(), rights(pass), pass.coversAll() ? "" : ", for " + pass.volumes());
+        .formatted(
+            token.displayName(),
+            rights(token),
+            token.coversAllVolumes() ? "" : ", for " + token.volumes());
   }
 
-  static String rights(Pass pass) {
-    return pass.until().entrySet().stream()
+  static String rights(AccessToken token) {
+    return token.until().entrySet().stream()
         .map(right ->
-            "%s until %s".formatted(right.getKey().word(), Quantity.time(right.getValue())))
+            "%s until %s"
+                .formatted(right.getKey().externalName(), UnitFormat.time(right.getValue())))
         .collect(Collectors.joining(", "));
   }
 }

@@ -20,7 +20,7 @@ final class QrCode {
 
   private QrCode() {}
 
-  static String of(String text) {
+  static String render(String text) {
     ByteMatrix modules;
     try {
       modules = Encoder.encode(text, ErrorCorrectionLevel.L).getMatrix();

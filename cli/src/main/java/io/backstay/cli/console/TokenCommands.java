@@ -4,8 +4,8 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.console.ConsoleClient;
+import io.backstay.model.AccessToken;
 import io.backstay.model.Names;
-import io.backstay.model.Pass;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -23,9 +23,9 @@ public final class TokenCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new TokenCommands())
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Revoke().in(shell));
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Revoke().withShell(shell));
   }
 
   @Command(
@@ -41,10 +41,10 @@ public final class TokenCommands {
 
     @Override
     public Integer call() throws Exception {
-      ConsoleClient.Token token =
-          shell.client().console().token(options.pass(shell, Pass.Use.SCRIPT));
-      print(token, ConsoleClient.Token::token);
-      shell.note(PassOptions.describe(token.pass()));
+      ConsoleClient.IssuedToken token =
+          shell.client().console().issueToken(options.pass(shell, AccessToken.Kind.SCRIPT));
+      print(token, ConsoleClient.IssuedToken::token);
+      shell.printProgress(PassOptions.describe(token.claims()));
       return 0;
     }
   }
@@ -57,14 +57,18 @@ public final class TokenCommands {
   static final class ListAll extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      List<Pass> passes = shell.client().console().list();
+      List<AccessToken> passes = shell.client().console().listTokens();
       Table table = new Table("id", "name", "use", "volumes", "may");
-      passes.forEach(pass ->
-          table.row(
-              pass.id(), pass.name(), pass.use().word(), pass.volumes(), PassOptions.rights(pass)));
+      passes.forEach(token ->
+          table.addRow(
+              token.id(),
+              token.name(),
+              token.use().externalName(),
+              token.volumes(),
+              PassOptions.rights(token)));
       shell
           .output()
-          .list(passes, () -> passes.isEmpty() ? "no passes are in use" : table.toString());
+          .printList(passes, () -> passes.isEmpty() ? "no passes are in use" : table.toString());
       return 0;
     }
   }
@@ -92,10 +96,11 @@ public final class TokenCommands {
       return 0;
     }
 
-    private String text(ConsoleClient.Revoked revoked) {
+    private String text(ConsoleClient.RevokeResult revoked) {
       if (all) return "revoked all passes";
-      if (revoked.passes().isEmpty()) return "revoked %s, which was not in use".formatted(pass);
-      return "revoked " + Names.some(revoked.passes().stream().map(Pass::holder).toList());
+      if (revoked.tokens().isEmpty()) return "revoked %s, which was not in use".formatted(pass);
+      return "revoked "
+          + Names.summarize(revoked.tokens().stream().map(AccessToken::displayName).toList());
     }
   }
 }

@@ -1,14 +1,14 @@
 package io.backstay.cli.convert;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.device.LinuxDevices;
-import io.backstay.host.group.MachineFiles;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.device.LinuxDeviceProvider;
+import io.backstay.host.group.HostFiles;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Devices;
+import io.backstay.seam.DeviceProvider;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -40,29 +40,29 @@ public final class ApplyWdiffCommand extends ShellCommand {
   public Integer call() throws Exception {
     String path = image.toAbsolutePath().normalize().toString();
     if (!Files.exists(image))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "the image does not exist")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "the image does not exist")
               .found("nothing at " + path)
               .next(
                   "create the image first, with the same size as the volume: truncate -s SIZE "
                       + image));
-    Devices devices = new LinuxDevices(shell.time());
-    MachineFiles.requireUnused(path, devices);
-    try (BlockDevice device = devices.openAlone(path, Devices.Caching.CACHED);
-        FileProgress progress = new FileProgress(shell)) {
-      WdiffApply.Done done = WdiffApply.apply(image.toString(), device, wdiffs, progress);
+    DeviceProvider devices = new LinuxDeviceProvider(shell.env());
+    HostFiles.requireUnused(path, devices);
+    try (BlockDevice device = devices.openExclusive(path, DeviceProvider.CacheMode.CACHED);
+        FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+      WdiffApplier.Result result = WdiffApplier.apply(image.toString(), device, wdiffs, progress);
       progress.close();
-      shell.output().object(done, () -> text(done));
+      shell.output().printObject(result, () -> text(result));
       return 0;
     }
   }
 
-  private static String text(WdiffApply.Done done) {
+  private static String text(WdiffApplier.Result result) {
     return "%s: %s written and %s zeroed, from %d wdiffs"
         .formatted(
-            done.image(),
-            Quantity.bytes(done.bytesWritten()),
-            Quantity.bytes(done.bytesZeroed()),
-            done.wdiffs());
+            result.image(),
+            UnitFormat.bytes(result.bytesWritten()),
+            UnitFormat.bytes(result.bytesZeroed()),
+            result.wdiffs());
   }
 }

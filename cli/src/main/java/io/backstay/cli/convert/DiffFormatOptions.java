@@ -22,8 +22,8 @@ final class DiffFormatOptions {
               + "from 0 to 9, such as zstd:3. Default: ${DEFAULT-VALUE}.")
   private String compression;
 
-  DiffForm form(Shell shell) {
-    return new DiffForm(
-        indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), shell.time());
+  DiffEncoder form(Shell shell) {
+    return new DiffEncoder(
+        indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), shell.env());
   }
 }

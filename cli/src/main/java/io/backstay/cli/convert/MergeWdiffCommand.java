@@ -1,7 +1,7 @@
 package io.backstay.cli.convert;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -23,25 +23,25 @@ public final class MergeWdiffCommand extends ShellCommand {
   @Parameters(arity = "1..*", paramLabel = "WDIFF", description = "The wdiff files, oldest first.")
   private List<Path> wdiffs;
 
-  @Mixin private DiffFormatOptions form;
+  @Mixin private DiffFormatOptions encoding;
 
   @Override
   public Integer call() throws Exception {
-    try (FileProgress progress = new FileProgress(shell)) {
-      WdiffMerge.Made made = WdiffMerge.merge(wdiffs, to, form.form(shell), progress);
+    try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+      WdiffMerger.Result result = WdiffMerger.merge(wdiffs, to, encoding.form(shell), progress);
       progress.close();
-      shell.output().object(made, () -> text(made));
+      shell.output().printObject(result, () -> text(result));
       return 0;
     }
   }
 
-  private static String text(WdiffMerge.Made made) {
+  private static String text(WdiffMerger.Result result) {
     return "%s: %s, %s, %d stretches of %d wdiffs"
         .formatted(
-            made.file(),
-            Quantity.bytes(made.fileBytes()),
-            made.format(),
-            made.stretches(),
-            made.inputs());
+            result.file(),
+            UnitFormat.bytes(result.fileBytes()),
+            result.format(),
+            result.extents(),
+            result.inputs());
   }
 }

@@ -7,5 +7,5 @@ public interface ProgressListener {
    * @param step description such as "reading vol0.wlog"
    * @param bytesTotal 0 if it is not known
    */
-  void at(String step, long bytesDone, long bytesTotal);
+  void onProgress(String step, long bytesDone, long bytesTotal);
 }

@@ -1,7 +1,7 @@
 package io.backstay.cli.convert;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
@@ -34,30 +34,30 @@ public final class WlogToWdiffCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    DiffForm wanted = form.form(shell);
+    DiffEncoder wanted = form.form(shell);
     boolean stdin = wlog.toString().equals("-");
-    if (!stdin) DiffFile.requireThere(wlog, "wlog");
+    if (!stdin) WdiffOpener.requireExists(wlog, "wlog");
     try (ReadableByteChannel in =
             stdin
                 ? Channels.newChannel(shell.in())
                 : FileChannel.open(wlog, StandardOpenOption.READ);
-        FileProgress progress = new FileProgress(shell)) {
+        FileProgressPrinter progress = new FileProgressPrinter(shell)) {
       long bytes = stdin ? 0 : Files.size(wlog);
-      WlogToWdiff.Made made =
-          WlogToWdiff.convert(wlog.toString(), in, bytes, wdiff, wanted, progress);
+      WlogToWdiffConverter.Result result =
+          WlogToWdiffConverter.convert(wlog.toString(), in, bytes, wdiff, wanted, progress);
       progress.close();
-      shell.output().object(made, () -> text(made));
+      shell.output().printObject(result, () -> text(result));
       return 0;
     }
   }
 
-  private static String text(WlogToWdiff.Made made) {
+  private static String text(WlogToWdiffConverter.Result result) {
     return "%s: %s, %s, from %d records in %s of log"
         .formatted(
-            made.file(),
-            Quantity.bytes(made.fileBytes()),
-            made.format(),
-            made.records(),
-            Quantity.bytes(made.wlogBytes()));
+            result.file(),
+            UnitFormat.bytes(result.fileBytes()),
+            result.format(),
+            result.records(),
+            UnitFormat.bytes(result.wlogBytes()));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.cli.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** Writes files to a logged volume, deletes them, and restores the second before the deletion. */
-record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
+record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFileStore files) {
   static final String VOLUME = "live";
 
   /**
@@ -26,36 +26,37 @@ record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
   record Result(String volume, int files, Instant requestedTime, long gid) {}
 
   /** Saves the disk as it was before the deletion to {@code intactCopy}. */
-  Result run(Path intactCopy) throws IOException, InterruptedException, RefusedException {
-    Narration narration = demo.narration();
+  Result run(Path intactCopy) throws IOException, InterruptedException, BackstayException {
+    DemoPrinter demoPrinter = demo.demoPrinter();
     ImageMirror mirror = protect();
 
-    Map<String, byte[]> written = DemoFiles.generate();
-    narration.step("writing %d files to %s".formatted(written.size(), files.location()));
+    Map<String, byte[]> written = DemoFileStore.generate();
+    demoPrinter.printStep("writing %d files to %s".formatted(written.size(), files.location()));
     files.write(disk, written);
     mirror.sync();
-    Instant synced = demo.time().now();
+    Instant synced = demo.env().now();
     DiskImage intact = disk.copyTo(intactCopy);
     awaitArchived(synced);
-    narration.detail("the archive has received them, without any backup command");
+    demoPrinter.printDetail("the archive has received them, without any backup command");
 
-    Instant before = demo.time().now().truncatedTo(ChronoUnit.MILLIS);
-    demo.time().sleep(Duration.ofSeconds(1));
-    narration.step("oops: deleting all of them");
+    Instant before = demo.env().now().truncatedTo(ChronoUnit.MILLIS);
+    demo.env().sleep(Duration.ofSeconds(1));
+    demoPrinter.printStep("oops: deleting all of them");
     files.delete(disk, written.keySet());
     mirror.sync();
-    awaitArchived(demo.time().now());
+    awaitArchived(demo.env().now());
     requireFiles(Map.of(), disk);
 
-    narration.step("going back to the second before");
+    demoPrinter.printStep("going back to the second before");
     long gid = demo.restoreAndCompare(intact, VOLUME, "--at", before.toString());
-    requireFiles(written, demo.restored());
-    narration.detail("all %d files are back, and their contents match".formatted(written.size()));
+    requireFiles(written, demo.restoredImage());
+    demoPrinter.printDetail(
+        "all %d files are back, and their contents match".formatted(written.size()));
     return new Result(VOLUME, written.size(), before, gid);
   }
 
-  private ImageMirror protect() throws IOException, RefusedException {
-    demo.command(
+  private ImageMirror protect() throws IOException, BackstayException {
+    demo.runCommand(
         "volume",
         "add",
         VOLUME,
@@ -67,15 +68,15 @@ record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
         DemoGroup.PRIMARY + "," + DemoGroup.REPLICA,
         "--cut-interval",
         "1s");
-    demo.narration().detail("copying the disk to this volume, over NBD");
+    demo.demoPrinter().printDetail("copying the disk to this volume, over NBD");
     ImageMirror mirror = new ImageMirror(disk, status().path("nbdUri").asText());
     mirror.sync();
-    demo.command("backup", "full", VOLUME);
-    demo.narration().detail("from now on, every write is backed up");
+    demo.runCommand("backup", "full", VOLUME);
+    demo.demoPrinter().printDetail("from now on, every write is backed up");
     return mirror;
   }
 
-  private void awaitArchived(Instant moment) throws InterruptedException, RefusedException {
+  private void awaitArchived(Instant moment) throws InterruptedException, BackstayException {
     demo.group()
         .await(
             "the writes to reach the archive",
@@ -83,18 +84,18 @@ record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
             time -> time.isTextual() && !Instant.parse(time.asText()).isBefore(moment));
   }
 
-  private JsonNode status() throws RefusedException {
-    return demo.group().succeed("volume", "show", VOLUME).path("volume");
+  private JsonNode status() throws BackstayException {
+    return demo.group().runChecked("volume", "show", VOLUME).path("volume");
   }
 
   private void requireFiles(Map<String, byte[]> expected, DiskImage image)
-      throws IOException, InterruptedException, RefusedException {
+      throws IOException, InterruptedException, BackstayException {
     Map<String, byte[]> found = files.read(image);
     Set<String> different = new TreeSet<>(expected.keySet());
     different.addAll(found.keySet());
     different.removeIf(name -> Arrays.equals(expected.get(name), found.get(name)));
     if (!different.isEmpty())
-      throw DemoGroup.failed(
+      throw DemoGroup.failureError(
           "the files in %s are not as expected".formatted(image.path()), different.toString());
   }
 }

@@ -5,15 +5,15 @@ import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.cli.harness.TemporalTestServer;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.device.Tools;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.TemporalServer;
-import io.backstay.host.supervisor.Group;
-import io.backstay.model.RefusedException;
+import io.backstay.host.group.TemporalServerSetup;
+import io.backstay.host.supervisor.GroupController;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import java.io.Closeable;
 import java.io.IOException;
@@ -27,11 +27,11 @@ final class Demo {
 
   private final Shell shell;
   private final CommandRunner commands;
-  private final DemoDirectory place;
-  private final Narration narration;
-  private final Layout layout;
-  private final Group group;
-  private final Tools tools;
+  private final DemoDirectory demoDirectory;
+  private final DemoPrinter demoPrinter;
+  private final GroupLayout layout;
+  private final GroupController group;
+  private final ProgramRunner programRunner;
 
   /**
    * The result of the demo. Every restore in it was compared byte for byte.
@@ -51,98 +51,101 @@ final class Demo {
       LostArchiveDemo.Result lostArchive,
       double seconds) {}
 
-  Demo(Shell shell, CommandRunner commands, DemoDirectory place, Narration narration) {
+  Demo(Shell shell, CommandRunner commands, DemoDirectory demoDirectory, DemoPrinter demoPrinter) {
     this.shell = shell;
     this.commands = commands;
-    this.place = place;
-    this.narration = narration;
-    this.layout = place.layout();
-    this.group = new Group(layout, shell.launch(), shell.time());
-    this.tools = new Tools(shell.path());
+    this.demoDirectory = demoDirectory;
+    this.demoPrinter = demoPrinter;
+    this.layout = demoDirectory.layout();
+    this.group = new GroupController(layout, shell.launcher(), shell.env());
+    this.programRunner = new ProgramRunner(shell.searchPath());
   }
 
   /** Runs on a copy of {@code source}, or else on a new disk. */
   Result run(Optional<DiskImage> source)
-      throws IOException, InterruptedException, RefusedException {
-    DiskImage disk = new DiskImage(place.resolve("live.img"));
-    DiskImage intact = new DiskImage(place.resolve("disk.img"));
-    DemoFiles files = prepareDisk(source, disk);
+      throws IOException, InterruptedException, BackstayException {
+    DiskImage disk = new DiskImage(demoDirectory.resolve("live.img"));
+    DiskImage intact = new DiskImage(demoDirectory.resolve("disk.img"));
+    DemoFileStore files = prepareDisk(source, disk);
     GroupOptions options =
-        (place.kept()
+        (demoDirectory.isRetained()
                 ? GroupOptions.DEFAULT.with(Role.GATEWAY, 1)
-                : GroupOptions.onlyWhileThisProcess())
+                : GroupOptions.ownedByThisProcess())
             .with(Role.ARCHIVE, 2);
     try (var _ = startTestServerIfNeeded(options);
-        GroupConnection connection = new GroupConnection(layout, shell.time())) {
+        GroupConnection connection = new GroupConnection(layout, shell.env())) {
       GroupFile file = start(connection, options);
-      ScratchGroup scratch = new ScratchGroup(commands, Map.of(), layout.directory(), shell.time());
-      DemoGroup demo = new DemoGroup(scratch, place, narration, connection.client(file));
+      ScratchGroup scratch = new ScratchGroup(commands, Map.of(), layout.directory(), shell.env());
+      DemoGroup demo = new DemoGroup(scratch, demoDirectory, demoPrinter, connection.client(file));
 
-      narration.heading("1. Continuous backup: go back to the second before a mistake");
+      demoPrinter.printHeading("1. Continuous backup: go back to the second before a mistake");
       var continuous = new ContinuousBackupDemo(demo, disk, files).run(intact.path());
-      narration.heading("2. The backup of an ordinary disk resumes after a crash");
+      demoPrinter.printHeading("2. The backup of an ordinary disk resumes after a crash");
       var resumed = new ResumedBackupDemo(demo, intact).run();
-      narration.heading("3. One command recovers a lost archive");
+      demoPrinter.printHeading("3. One command recovers a lost archive");
       var recovered = new LostArchiveDemo(demo, disk, intact).run();
 
       Optional<String> consoleUrl =
-          place.kept()
-              ? Optional.of(scratch.succeed("console").path("url").asText())
+          demoDirectory.isRetained()
+              ? Optional.of(scratch.runChecked("console").path("url").asText())
               : Optional.empty();
       return new Result(
-          place.directory().toString(),
-          place.kept(),
+          demoDirectory.directory().toString(),
+          demoDirectory.isRetained(),
           file.temporal().uiUrl(),
           consoleUrl,
           disk.sizeBytes(),
           continuous,
           resumed,
           recovered,
-          narration.seconds());
+          demoPrinter.elapsedSeconds());
     }
   }
 
   /** Creates {@code disk}, and chooses how to store files in it. */
-  private DemoFiles prepareDisk(Optional<DiskImage> source, DiskImage disk)
+  private DemoFileStore prepareDisk(Optional<DiskImage> source, DiskImage disk)
       throws IOException, InterruptedException {
     // This directory is unpacked on the host, so an image must not be able to predict its name.
-    String directory = "demo-" + HexFormat.of().toHexDigits(shell.time().random().nextLong());
-    ExtFiles ext = new ExtFiles(tools, place.directory(), directory);
-    boolean hasPrograms = tools.missing(ExtFiles.PROGRAMS).isEmpty();
+    String directory = "demo-" + HexFormat.of().toHexDigits(shell.env().random().nextLong());
+    ExtFileStore ext = new ExtFileStore(programRunner, demoDirectory.directory(), directory);
+    boolean hasPrograms = programRunner.missingPrograms(ExtFileStore.PROGRAMS).isEmpty();
     if (source.isPresent()) {
-      narration.step("copying %s; the original is only read".formatted(source.get().path()));
+      demoPrinter.printStep("copying %s; the original is only read".formatted(source.get().path()));
       source.get().copyTo(disk.path());
     } else {
-      narration.step("creating a disk image" + (hasPrograms ? " with an ext4 file system" : ""));
+      demoPrinter.printStep(
+          "creating a disk image" + (hasPrograms ? " with an ext4 file system" : ""));
       disk.extend(DISK_BYTES);
       if (hasPrograms) ext.format(disk);
     }
     Optional<String> problem =
         hasPrograms ? ext.checkUsable(disk) : Optional.of("e2fsprogs is not installed");
     if (problem.isEmpty()) return ext;
-    narration.detail(
+    demoPrinter.printDetail(
         "%s, so the demo appends %s for its own files"
-            .formatted(problem.get(), Quantity.bytes(DemoFiles.SPACE_BYTES)));
-    disk.extend(DemoFiles.SPACE_BYTES);
-    return new ZipFiles();
+            .formatted(problem.get(), UnitFormat.bytes(DemoFileStore.SPACE_BYTES)));
+    disk.extend(DemoFileStore.SPACE_BYTES);
+    return new ZipFileStore();
   }
 
   /** Building the real server takes minutes, which is worthwhile only for a group that is kept. */
   private Closeable startTestServerIfNeeded(GroupOptions options)
-      throws IOException, InterruptedException, RefusedException {
-    if (place.kept() || new TemporalServer(layout, shell.launch()).isInstalled()) return () -> {};
-    narration.step("the Temporal server is not built yet, so the demo uses the SDK's test server");
-    narration.detail(
+      throws IOException, InterruptedException, BackstayException {
+    if (demoDirectory.isRetained()
+        || new TemporalServerSetup(layout, shell.launcher()).isInstalled()) return () -> {};
+    demoPrinter.printStep(
+        "the Temporal server is not built yet, so the demo uses the SDK's test server");
+    demoPrinter.printDetail(
         "it has no web UI and keeps workflows only in memory; 'backstay up' builds the real one");
-    return TemporalTestServer.createGroup(layout, options, shell.time());
+    return TemporalTestServer.createGroup(layout, options, shell.env());
   }
 
   private GroupFile start(GroupConnection connection, GroupOptions options)
-      throws IOException, InterruptedException, RefusedException {
-    narration.step("starting a group in " + place.directory());
-    GroupFile file = group.up(options, connection, narration::detail);
+      throws IOException, InterruptedException, BackstayException {
+    demoPrinter.printStep("starting a group in " + demoDirectory.directory());
+    GroupFile file = group.up(options, connection, demoPrinter::printDetail);
     String uiUrl = file.temporal().uiUrl();
-    if (!uiUrl.isEmpty()) narration.detail("Temporal web UI: " + uiUrl);
+    if (!uiUrl.isEmpty()) demoPrinter.printDetail("Temporal web UI: " + uiUrl);
     return file;
   }
 }

@@ -2,8 +2,8 @@ package io.backstay.cli.demo;
 
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.Shell;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -52,28 +52,28 @@ public final class DemoCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    Narration narration = new Narration(shell);
-    Optional<Path> wanted = shell.chosenDirectory();
+    DemoPrinter demoPrinter = new DemoPrinter(shell);
+    Optional<Path> wanted = shell.directoryOption();
     Optional<DiskImage> source = source();
     long dataBytes =
         source.isPresent() ? (long) source.get().dataOffsets().size() * DiskImage.CHUNK_BYTES : 0;
     DemoDirectory place =
-        DemoDirectory.prepare(shell, wanted, keep, COPIES * dataBytes, narration::step);
+        DemoDirectory.prepare(shell, wanted, keep, COPIES * dataBytes, demoPrinter::printStep);
     Demo.Result result;
     try (place) {
-      result = new Demo(shell, commands, place, narration).run(source);
+      result = new Demo(shell, commands, place, demoPrinter).run(source);
     }
-    narration.end(result, place.layout());
-    shell.output().object(result, () -> "");
+    demoPrinter.printSummary(result, place.layout());
+    shell.output().printObject(result, () -> "");
     return 0;
   }
 
-  private Optional<DiskImage> source() throws IOException, RefusedException {
+  private Optional<DiskImage> source() throws IOException, BackstayException {
     if (image.isEmpty()) return Optional.empty();
-    DiskImage source = DiskImage.validated(image.get());
+    DiskImage source = DiskImage.openValidated(image.get());
     if (DemoDirectory.wouldDelete(source.path()))
-      throw DiskImage.unusable(
-          RefusalCode.UNSUPPORTED,
+      throw DiskImage.unusableError(
+          ErrorCode.UNSUPPORTED,
           image.get(),
           "it is in the directory of an interrupted demo, which this demo would delete",
           "move the image elsewhere");

@@ -1,14 +1,14 @@
 package io.backstay.cli.demo;
 
-import io.backstay.cli.command.AtExit;
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.host.group.Layout;
-import io.backstay.host.supervisor.Group;
+import io.backstay.cli.command.ShutdownHook;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  */
 public final class DemoDirectory implements Closeable {
   /** Marks a demo directory. Contains the demo's process id while it runs, or "kept". */
-  private static final String MARK = "backstay-demo";
+  private static final String MARKER_FILE = "backstay-demo";
 
   /** The group's directory. Those of further hosts have this name with a suffix. */
   private static final String GROUP = "group";
@@ -43,13 +43,13 @@ public final class DemoDirectory implements Closeable {
   private final Path directory;
   private final Shell shell;
   private final boolean keep;
-  private final AtExit interrupted;
+  private final ShutdownHook interrupted;
 
   private DemoDirectory(Shell shell, Path directory, boolean keep) {
     this.shell = shell;
     this.directory = directory;
     this.keep = keep;
-    this.interrupted = new AtExit("end of the demo", this::clear);
+    this.interrupted = new ShutdownHook("end of the demo", this::clear);
   }
 
   /**
@@ -58,13 +58,17 @@ public final class DemoDirectory implements Closeable {
    * @param extraBytes free space that is required in addition to that for a small group
    */
   public static DemoDirectory prepare(
-      Shell shell, Optional<Path> wanted, boolean keep, long extraBytes, Consumer<String> say)
-      throws IOException, InterruptedException, RefusedException {
-    removeLeftovers(shell, say);
-    Path parent = wanted.isPresent() ? own(shell, wanted.get(), say) : temporary();
+      Shell shell,
+      Optional<Path> wanted,
+      boolean keep,
+      long extraBytes,
+      Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
+    removeLeftovers(shell, onProgress);
+    Path parent = wanted.isPresent() ? claim(shell, wanted.get(), onProgress) : tempRoot();
     requireSpace(parent, BYTES_NEEDED + extraBytes);
-    Path directory = wanted.isPresent() ? parent : fresh();
-    Files.writeString(directory.resolve(MARK), Long.toString(ProcessHandle.current().pid()));
+    Path directory = wanted.isPresent() ? parent : createTemporary();
+    Files.writeString(directory.resolve(MARKER_FILE), Long.toString(ProcessHandle.current().pid()));
     return new DemoDirectory(shell, directory, keep);
   }
 
@@ -75,8 +79,8 @@ public final class DemoDirectory implements Closeable {
     return false;
   }
 
-  public Layout layout() {
-    return new Layout(directory.resolve(GROUP));
+  public GroupLayout layout() {
+    return new GroupLayout(directory.resolve(GROUP));
   }
 
   public Path resolve(String name) {
@@ -87,68 +91,68 @@ public final class DemoDirectory implements Closeable {
     return directory;
   }
 
-  boolean kept() {
+  boolean isRetained() {
     return keep;
   }
 
-  private static Path temporary() {
+  private static Path tempRoot() {
     return Path.of(System.getProperty("java.io.tmpdir"));
   }
 
   /** The name is short, because it is printed often. */
-  private static Path fresh() throws IOException {
+  private static Path createTemporary() throws IOException {
     FileAttribute<?> closed =
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
-    Path wanted = temporary().resolve(PREFIX + ProcessHandle.current().pid());
+    Path wanted = tempRoot().resolve(PREFIX + ProcessHandle.current().pid());
     try {
       return Files.createDirectory(wanted, closed);
     } catch (FileAlreadyExistsException e) {
-      return Files.createTempDirectory(temporary(), PREFIX, closed);
+      return Files.createTempDirectory(tempRoot(), PREFIX, closed);
     }
   }
 
-  private static Path own(Shell shell, Path wanted, Consumer<String> say)
-      throws IOException, InterruptedException, RefusedException {
+  private static Path claim(Shell shell, Path wanted, Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
     Path directory = wanted.toAbsolutePath().normalize();
-    if (Files.exists(directory.resolve(MARK))) {
+    if (Files.exists(directory.resolve(MARKER_FILE))) {
       if (!isLeftover(directory.toRealPath()))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.NOT_EMPTY, "the directory belongs to another demo")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory belongs to another demo")
                 .attempted("run the demo in " + directory)
                 .found("a demo that is running, was kept, or belongs to another user")
                 .next("choose a new or empty directory"));
-      say.accept("removing the files left by an interrupted demo in " + directory);
+      onProgress.accept("removing the files left by an interrupted demo in " + directory);
       remove(shell, directory);
     }
     Files.createDirectories(directory);
     try (Stream<Path> inside = Files.list(directory)) {
       if (inside.findAny().isEmpty()) return directory;
     }
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_EMPTY, "the directory contains files that are not from a demo")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory contains files that are not from a demo")
             .attempted("run the demo in " + directory)
-            .found("files, but no " + MARK)
+            .found("files, but no " + MARKER_FILE)
             .next("choose a new or empty directory"));
   }
 
   private static void requireSpace(Path directory, long neededBytes)
-      throws IOException, RefusedException {
+      throws IOException, BackstayException {
     long usable = Files.getFileStore(directory).getUsableSpace();
     if (usable >= neededBytes) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NO_SPACE, "there is not enough space for the demo")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NO_SPACE, "there is not enough space for the demo")
             .attempted("run the demo in " + directory)
-            .found(Quantity.bytes(usable) + " free, needed " + Quantity.bytes(neededBytes))
+            .found(UnitFormat.bytes(usable) + " free, needed " + UnitFormat.bytes(neededBytes))
             .next("choose another directory: backstay demo --dir DIRECTORY"));
   }
 
   /** Removes directories left by this user's finished demos, except those marked "kept". */
-  private static void removeLeftovers(Shell shell, Consumer<String> say)
+  private static void removeLeftovers(Shell shell, Consumer<String> onProgress)
       throws IOException, InterruptedException {
-    try (DirectoryStream<Path> demos = Files.newDirectoryStream(temporary(), PREFIX + "*")) {
+    try (DirectoryStream<Path> demos = Files.newDirectoryStream(tempRoot(), PREFIX + "*")) {
       for (Path demo : demos) {
         if (!isLeftover(demo)) continue;
-        say.accept("removing the files left by an interrupted demo in " + demo);
+        onProgress.accept("removing the files left by an interrupted demo in " + demo);
         remove(shell, demo);
       }
     }
@@ -160,9 +164,8 @@ public final class DemoDirectory implements Closeable {
       String user = System.getProperty("user.name");
       if (!Files.isDirectory(demo, LinkOption.NOFOLLOW_LINKS)
           || !Files.getOwner(demo, LinkOption.NOFOLLOW_LINKS).getName().equals(user)) return false;
-      String mark = Files.readString(demo.resolve(MARK)).strip();
-      return !mark.equals(KEPT)
-          && ProcessTable.ofThisMachine().find(Long.parseLong(mark)).isEmpty();
+      String mark = Files.readString(demo.resolve(MARKER_FILE)).strip();
+      return !mark.equals(KEPT) && ProcessTable.ofThisHost().find(Long.parseLong(mark)).isEmpty();
     } catch (IOException | NumberFormatException e) {
       return false;
     }
@@ -170,7 +173,8 @@ public final class DemoDirectory implements Closeable {
 
   private static void remove(Shell shell, Path demo) throws IOException, InterruptedException {
     try (DirectoryStream<Path> hosts = Files.newDirectoryStream(demo, GROUP + "*")) {
-      for (Path host : hosts) new Group(new Layout(host), shell.launch(), shell.time()).kill();
+      for (Path host : hosts)
+        new GroupController(new GroupLayout(host), shell.launcher(), shell.env()).kill();
     }
     deleteTree(demo);
   }
@@ -201,7 +205,7 @@ public final class DemoDirectory implements Closeable {
   @Override
   public void close() throws IOException {
     interrupted.close();
-    if (keep) Files.writeString(directory.resolve(MARK), KEPT);
+    if (keep) Files.writeString(directory.resolve(MARKER_FILE), KEPT);
     else clear();
   }
 }

@@ -2,12 +2,12 @@ package io.backstay.cli.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.GroupClient;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -15,58 +15,59 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /** The running group of the demo. All parts of the demo send their commands through it. */
-record DemoGroup(ScratchGroup group, DemoDirectory place, Narration narration, GroupClient client) {
+record DemoGroup(
+    ScratchGroup group, DemoDirectory directory, DemoPrinter demoPrinter, GroupClient client) {
   static final String PRIMARY = "a0";
   static final String REPLICA = "a1";
 
-  Time time() {
-    return group.time();
+  Env env() {
+    return group.env();
   }
 
   void show(String... arguments) {
-    narration.step("$ backstay " + String.join(" ", arguments));
+    demoPrinter.printStep("$ backstay " + String.join(" ", arguments));
   }
 
   /**
    * Prints a command, runs it in this process, and returns its JSON output.
    *
-   * @throws RefusedException if its exit code is not 0
+   * @throws BackstayException if its exit code is not 0
    */
-  JsonNode command(String... arguments) throws RefusedException {
+  JsonNode runCommand(String... arguments) throws BackstayException {
     show(arguments);
-    return group.succeed(arguments);
+    return group.runChecked(arguments);
   }
 
   /** The image that the latest {@link #restoreAndCompare} wrote. */
-  DiskImage restored() {
-    return new DiskImage(place.resolve("restored.img"));
+  DiskImage restoredImage() {
+    return new DiskImage(directory.resolve("restored.img"));
   }
 
   /**
    * Runs {@code restore} with these arguments, and returns the gid of the restored point.
    *
-   * @throws RefusedException if any byte differs from {@code expected}
+   * @throws BackstayException if any byte differs from {@code expected}
    */
   long restoreAndCompare(DiskImage expected, String... arguments)
-      throws IOException, RefusedException {
-    Files.deleteIfExists(restored().path());
+      throws IOException, BackstayException {
+    Files.deleteIfExists(restoredImage().path());
     List<String> line = new ArrayList<>(List.of("restore"));
     line.addAll(List.of(arguments));
-    line.addAll(List.of("--to", restored().path().toString()));
-    long gid = command(line.toArray(String[]::new)).path("gid").asLong();
-    OptionalLong mismatch = expected.mismatch(restored());
+    line.addAll(List.of("--to", restoredImage().path().toString()));
+    long gid = runCommand(line.toArray(String[]::new)).path("gid").asLong();
+    OptionalLong mismatch = expected.mismatch(restoredImage());
     if (mismatch.isPresent())
-      throw failed(
+      throw failureError(
           "the restored volume does not match the original",
           "a difference at byte " + mismatch.getAsLong());
-    narration.detail(
-        "every byte of the %s matches".formatted(Quantity.bytes(expected.sizeBytes())));
+    demoPrinter.printDetail(
+        "every byte of the %s matches".formatted(UnitFormat.bytes(expected.sizeBytes())));
     return gid;
   }
 
-  static RefusedException failed(String message, String found) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.VERIFICATION_FAILED, message)
+  static BackstayException failureError(String message, String found) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, message)
             .attempted("run the demo")
             .found(found)
             .next("run it again with --no-cleanup, and report this as a bug"));

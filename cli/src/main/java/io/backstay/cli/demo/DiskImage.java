@@ -1,12 +1,12 @@
 package io.backstay.cli.demo;
 
-import io.backstay.device.LinuxDevices;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.device.LinuxDeviceProvider;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -37,30 +37,32 @@ record DiskImage(Path path) {
   /**
    * An image that the user named.
    *
-   * @throws RefusedException if it is missing, unreadable, empty, no regular file, or qcow2
+   * @throws BackstayException if it is missing, unreadable, empty, no regular file, or qcow2
    */
-  static DiskImage validated(Path path) throws IOException, RefusedException {
+  static DiskImage openValidated(Path path) throws IOException, BackstayException {
     String advice = "give --image a raw disk image, or omit the option";
-    if (Files.notExists(path)) throw unusable(RefusalCode.NOT_FOUND, path, "no such file", advice);
+    if (Files.notExists(path))
+      throw unusableError(ErrorCode.NOT_FOUND, path, "no such file", advice);
     if (!Files.isReadable(path))
-      throw unusable(RefusalCode.UNSUPPORTED, path, "permission denied", "make the file readable");
+      throw unusableError(
+          ErrorCode.UNSUPPORTED, path, "permission denied", "make the file readable");
     if (!Files.isRegularFile(path))
-      throw unusable(RefusalCode.UNSUPPORTED, path, "it is not a regular file", advice);
+      throw unusableError(ErrorCode.UNSUPPORTED, path, "it is not a regular file", advice);
     if (Files.size(path) == 0)
-      throw unusable(RefusalCode.UNSUPPORTED, path, "the file is empty", advice);
+      throw unusableError(ErrorCode.UNSUPPORTED, path, "the file is empty", advice);
     DiskImage image = new DiskImage(path.toRealPath());
-    if (image.head(Integer.BYTES).getInt() == QCOW2_MAGIC)
-      throw unusable(
-          RefusalCode.UNSUPPORTED,
+    if (image.readHead(Integer.BYTES).getInt() == QCOW2_MAGIC)
+      throw unusableError(
+          ErrorCode.UNSUPPORTED,
           path,
           "it is a qcow2 image",
           "convert it first: qemu-img convert -f qcow2 -O raw %s disk.img".formatted(path));
     return image;
   }
 
-  static RefusedException unusable(RefusalCode code, Path path, String found, String next) {
-    return new RefusedException(
-        Refusal.of(code, "the demo cannot use this image")
+  static BackstayException unusableError(ErrorCode code, Path path, String found, String next) {
+    return new BackstayException(
+        ErrorInfo.of(code, "the demo cannot use this image")
             .attempted("run the demo on a copy of " + path)
             .found(found)
             .next(next));
@@ -71,7 +73,7 @@ record DiskImage(Path path) {
   }
 
   /** The first bytes, padded with zeroes if the image is shorter. */
-  ByteBuffer head(int bytes) throws IOException {
+  ByteBuffer readHead(int bytes) throws IOException {
     try (InputStream in = Files.newInputStream(path)) {
       return ByteBuffer.wrap(Arrays.copyOf(in.readNBytes(bytes), bytes));
     }
@@ -107,7 +109,7 @@ record DiskImage(Path path) {
 
   /** Visits the chunks that are not all zeroes, in ascending order. */
   void forEachDataChunk(ChunkConsumer consumer) throws IOException {
-    ByteBuffer chunk = BufferPool.aligned(CHUNK_BYTES);
+    ByteBuffer chunk = BufferPool.allocateAligned(CHUNK_BYTES);
     ByteBuffer zeroes = ByteBuffer.allocate(CHUNK_BYTES);
     try (BlockDevice device = open()) {
       for (long offset = 0;
@@ -123,8 +125,8 @@ record DiskImage(Path path) {
   OptionalLong mismatch(DiskImage other) throws IOException {
     long size = sizeBytes();
     if (size != other.sizeBytes()) return OptionalLong.of(Math.min(size, other.sizeBytes()));
-    ByteBuffer leftChunk = BufferPool.aligned(CHUNK_BYTES);
-    ByteBuffer rightChunk = BufferPool.aligned(CHUNK_BYTES);
+    ByteBuffer leftChunk = BufferPool.allocateAligned(CHUNK_BYTES);
+    ByteBuffer rightChunk = BufferPool.allocateAligned(CHUNK_BYTES);
     try (BlockDevice left = open();
         BlockDevice right = other.open()) {
       for (long offset = 0; ; offset += CHUNK_BYTES) {
@@ -137,14 +139,14 @@ record DiskImage(Path path) {
   }
 
   private BlockDevice open() throws IOException {
-    return new LinuxDevices(Time.system()).openReadOnly(path.toString());
+    return new LinuxDeviceProvider(Env.system()).openReadOnly(path.toString());
   }
 
   /**
    * The first chunk from {@code offset} on that is not a hole; at least the size if there is none.
    */
   private static long nextChunk(BlockDevice device, long offset) throws IOException {
-    long data = offset < device.sizeBytes() ? device.nextData(offset) : offset;
+    long data = offset < device.sizeBytes() ? device.nextDataOffset(offset) : offset;
     return data < device.sizeBytes() ? data - data % CHUNK_BYTES : data;
   }
 

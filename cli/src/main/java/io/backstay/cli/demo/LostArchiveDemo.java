@@ -1,7 +1,7 @@
 package io.backstay.cli.demo;
 
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 
 /**
@@ -18,23 +18,23 @@ record LostArchiveDemo(DemoGroup demo, DiskImage logged, DiskImage plain) {
    */
   record Result(String archive, double recoverySeconds) {}
 
-  Result run() throws IOException, InterruptedException, RefusedException {
-    Narration narration = demo.narration();
+  Result run() throws IOException, InterruptedException, BackstayException {
+    DemoPrinter demoPrinter = demo.demoPrinter();
     String archive = DemoGroup.PRIMARY;
-    demo.command("replicate", ResumedBackupDemo.VOLUME, "--to", DemoGroup.REPLICA);
+    demo.runCommand("replicate", ResumedBackupDemo.VOLUME, "--to", DemoGroup.REPLICA);
 
-    narration.step("disaster: deleting every file of the archive server " + archive);
+    demoPrinter.printStep("disaster: deleting every file of the archive server " + archive);
     DemoDirectory.deleteTree(demo.group().loseServer(archive));
-    String finding = Problem.Kind.ARCHIVE_LOST.word();
+    String finding = Problem.Kind.ARCHIVE_LOST.externalName();
     demo.group().awaitFindings(finding, kinds -> kinds.contains(finding));
     demo.show("doctor");
-    demo.group().run("doctor").out().lines().forEach(narration::detail);
+    demo.group().run("doctor").out().lines().forEach(demoPrinter::printDetail);
 
-    double start = narration.seconds();
-    demo.command("recover", "run", "--yes");
-    double seconds = narration.seconds() - start;
+    double start = demoPrinter.elapsedSeconds();
+    demo.runCommand("recover", "run", "--yes");
+    double seconds = demoPrinter.elapsedSeconds() - start;
     demo.group().awaitHealthy();
-    narration.detail(
+    demoPrinter.printDetail(
         "%s has been rebuilt, and both volumes are protected again".formatted(archive));
 
     demo.restoreAndCompare(logged, ContinuousBackupDemo.VOLUME, "--archive", archive);

@@ -1,9 +1,9 @@
 package io.backstay.cli.demo;
 
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.run.RunProgress;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import java.io.IOException;
 import java.util.List;
@@ -33,8 +33,8 @@ final class ResumedBackupDemo {
     this.disk = disk;
   }
 
-  Result run() throws IOException, InterruptedException, RefusedException {
-    demo.command(
+  Result run() throws IOException, InterruptedException, BackstayException {
+    demo.runCommand(
         "volume",
         "add",
         VOLUME,
@@ -53,33 +53,33 @@ final class ResumedBackupDemo {
             .runs()
             .start(new FullBackupWorkflow.Input(VOLUME, rate, null))
             .await(
-                ScratchGroup.ASK_EVERY,
+                ScratchGroup.QUERY_INTERVAL,
                 progress -> {
-                  demo.narration().progress(progress);
+                  demo.demoPrinter().printProgress(progress);
                   if (killedAtBytes.isEmpty()
                       && progress.bytesDone() >= killOffset
                       && progress.bytesDone() < progress.bytesTotal()) killArchive(progress);
                 })
             .result();
     if (killedAtBytes.isEmpty())
-      throw DemoGroup.failed(
+      throw DemoGroup.failureError(
           "the archive server could not be killed in time", "the backup had already finished");
-    demo.narration()
-        .step(
+    demo.demoPrinter()
+        .printStep(
             "the backup resumed and finished; of %s, only %s had to be sent again"
                 .formatted(
-                    Quantity.bytes(backup.bytesSent()), Quantity.bytes(backup.bytesResent())));
+                    UnitFormat.bytes(backup.bytesSent()), UnitFormat.bytes(backup.bytesResent())));
     demo.restoreAndCompare(disk, VOLUME);
     return new Result(
         VOLUME, backup.gid(), killedAtBytes.getAsLong(), backup.bytesSent(), backup.bytesResent());
   }
 
   private void killArchive(RunProgress progress) {
-    long pid = demo.group().process(DemoGroup.PRIMARY).orElseThrow().pid();
+    long pid = demo.group().findProcess(DemoGroup.PRIMARY).orElseThrow().pid();
     ProcessHandle.of(pid).orElseThrow().destroyForcibly();
     killedAtBytes = OptionalLong.of(progress.bytesDone());
-    demo.narration()
-        .step(
+    demo.demoPrinter()
+        .printStep(
             "killed the archive server %s (pid %d) with SIGKILL; the supervisor restarts it"
                 .formatted(DemoGroup.PRIMARY, pid));
   }

@@ -2,9 +2,9 @@ package io.backstay.cli.doctor;
 
 import io.backstay.archive.guestfs.GuestFileSystems;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.DoctorReport;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.model.Role;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -31,12 +31,13 @@ public final class DoctorCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    DoctorReport shown = shell.localGroup().diagnose(volume).report(shell.chosenDirectory());
-    shell.output().object(shown, () -> DoctorText.of(shown));
+    DoctorReport shown = shell.localGroup().diagnose(volume).toReport(shell.directoryOption());
+    shell.output().printObject(shown, () -> DiagnosisFormatter.format(shown));
     // Only a note: backups and whole restores work without these programs.
     if (shown.findings().isEmpty()
         && shell.group().servers().stream().anyMatch(server -> server.role() == Role.ARCHIVE))
-      GuestFileSystems.obstacle(new Tools(shell.path())).ifPresent(shell::note);
-    return shown.findings().isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+      GuestFileSystems.unavailableReason(new ProgramRunner(shell.searchPath()))
+          .ifPresent(shell::printProgress);
+    return shown.findings().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
   }
 }

@@ -2,9 +2,9 @@ package io.backstay.cli.doctor;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.recovery.RecoveryOutline;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.recovery.RecoveryPreview;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -22,8 +22,8 @@ public final class RecoverCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RecoverCommands())
-        .addSubcommand(new Plan().in(shell))
-        .addSubcommand(new RunRecoveryCommand().in(shell));
+        .addSubcommand(new Plan().withShell(shell))
+        .addSubcommand(new RunRecoveryCommand().withShell(shell));
   }
 
   @Command(
@@ -43,21 +43,21 @@ public final class RecoverCommands {
 
     @Override
     public Integer call() throws Exception {
-      RecoveryOutline outline =
-          RecoveryOutline.of(shell.localGroup().diagnose(volume).report(shell.chosenDirectory()));
-      shell.output().object(outline, () -> text(outline.steps()));
-      return outline.steps().isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+      RecoveryPreview outline =
+          RecoveryPreview.of(shell.localGroup().diagnose(volume).toReport(shell.directoryOption()));
+      shell.output().printObject(outline, () -> text(outline.steps()));
+      return outline.steps().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
     }
 
-    static String text(List<RecoveryOutline.Step> steps) {
+    static String text(List<RecoveryPreview.Step> steps) {
       if (steps.isEmpty()) return "nothing to do";
       List<String> lines = new ArrayList<>();
-      for (RecoveryOutline.Step step : steps) {
-        lines.add("%d. %s: %s".formatted(steps.indexOf(step) + 1, step.what(), step.way()));
-        lines.add("   because " + Quantity.times(step.finding()));
+      for (RecoveryPreview.Step step : steps) {
+        lines.add("%d. %s: %s".formatted(steps.indexOf(step) + 1, step.what(), step.remedy()));
+        lines.add("   because " + UnitFormat.localizeTimes(step.finding()));
         step.first().ifPresent(first -> lines.add("   by hand: " + first));
         lines.add("   as with: " + step.command().orElse("no command helps"));
-        lines.add("   loses:   " + step.loses().map(Quantity::times).orElse("nothing"));
+        lines.add("   loses:   " + step.loses().map(UnitFormat::localizeTimes).orElse("nothing"));
         if (step.needsApproval()) lines.add("   asks you first");
       }
       lines.add("to run this plan: backstay recover run");

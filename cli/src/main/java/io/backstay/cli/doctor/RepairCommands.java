@@ -2,20 +2,20 @@ package io.backstay.cli.doctor;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.MissingAnswers;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.Partial;
+import io.backstay.cli.terminal.PartialResultWarning;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.recovery.HealSelector;
-import io.backstay.client.run.Completed;
+import io.backstay.client.run.CompletedRun;
 import io.backstay.client.server.PoolClient;
+import io.backstay.client.status.PoolStatus;
 import io.backstay.client.status.RepairStatus;
-import io.backstay.client.status.ServerPool;
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
 import io.backstay.workflow.recovery.HealWorkflow;
 import java.io.IOException;
@@ -42,8 +42,8 @@ public final class RepairCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RepairCommands())
-        .addSubcommand(new Status().in(shell))
-        .addSubcommand(new Start().in(shell));
+        .addSubcommand(new Status().withShell(shell))
+        .addSubcommand(new Start().withShell(shell));
   }
 
   @Command(
@@ -54,9 +54,9 @@ public final class RepairCommands {
   static final class Status extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      Partial<RepairStatus> status = shell.client().status().repairs();
-      print(status.value(), RepairText::of);
-      return MissingAnswers.end(shell.output(), status, "show the repairs");
+      PartialResult<RepairStatus> status = shell.client().status().repairs();
+      print(status.value(), RepairFormatter::format);
+      return PartialResultWarning.report(shell.output(), status, "show the repairs");
     }
   }
 
@@ -112,41 +112,41 @@ public final class RepairCommands {
       return pool != null ? repairPool() : repairAll();
     }
 
-    private int healCopy() throws RefusedException, IOException, InterruptedException {
+    private int healCopy() throws BackstayException, IOException, InterruptedException {
       if (volumes.size() != 1 || pool != null)
         throw new IllegalArgumentException(
             "--archive and --from need exactly one volume, and cannot be combined with --pool");
       return run(new HealWorkflow.Input(volumes.getFirst(), archive, from), detach.stay());
     }
 
-    private int repairPool() throws RefusedException, IOException, InterruptedException {
+    private int repairPool() throws BackstayException, IOException, InterruptedException {
       if (!volumes.isEmpty())
         throw new IllegalArgumentException("--pool repairs a whole pool: do not name volumes");
       PoolClient pools = shell.client().pools();
       pools.repairNow(pool);
       print(
-          new RepairStatus(Optional.empty(), List.of(new ServerPool(pool, pools.facts(pool)))),
-          _ -> hurried(pool));
+          new RepairStatus(Optional.empty(), List.of(new PoolStatus(pool, pools.info(pool)))),
+          _ -> repairStartedText(pool));
       return 0;
     }
 
-    private int repairAll() throws RefusedException, IOException, InterruptedException {
+    private int repairAll() throws BackstayException, IOException, InterruptedException {
       PoolClient pools = shell.client().pools();
       pools.requireOperator();
       var input = new NewCopiesWorkflow.Input(volumes, false);
       int exit = 0;
-      for (ServerPool each : pools.all().value())
-        if (!hurry(pools, each.archive())) exit = Failure.EXIT_PARTIAL;
+      for (PoolStatus each : pools.list().value())
+        if (!repairNow(pools, each.archive())) exit = CommandError.EXIT_PARTIAL;
       List<HealWorkflow.Result> healed = new ArrayList<>();
       for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
-      if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.Stay.DETACH));
+      if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.WaitMode.DETACH));
       var copies = new RunPrinter(shell).follow(shell.client().runs().start(input));
       print(new Repaired(copies, healed), Repaired::text);
       return Math.max(exit, RunPrinter.exitCode(copies));
     }
 
     private List<HealWorkflow.Input> selectHeals()
-        throws RefusedException, IOException, InterruptedException {
+        throws BackstayException, IOException, InterruptedException {
       if (volumes.isEmpty()) return List.of();
       List<Problem> problems = shell.client().status().diagnose(Optional.empty()).problems();
       List<HealWorkflow.Input> heals = new ArrayList<>();
@@ -161,29 +161,30 @@ public final class RepairCommands {
       try {
         var run = shell.client().runs().start(input);
         if (detach.isSet())
-          shell.note("to follow the healing: backstay run wait " + input.workflowId());
+          shell.printProgress("to follow the healing: backstay run wait " + input.workflowId());
         else results.accept(new RunPrinter(shell).follow(run).result());
         return 0;
-      } catch (RefusedException e) {
-        Failure failure = Failure.of(e, input.summary());
-        shell.output().error(failure);
-        return failure.exit();
+      } catch (BackstayException e) {
+        CommandError commandError = CommandError.of(e, input.summary());
+        shell.output().printError(commandError);
+        return commandError.exit();
       }
     }
 
     /** A pool that cannot repair itself must not prevent the new copies of its volumes. */
-    private boolean hurry(PoolClient pools, String server) throws InterruptedException {
+    private boolean repairNow(PoolClient pools, String server) throws InterruptedException {
       try {
         pools.repairNow(server);
-        shell.note(hurried(server));
+        shell.printProgress(repairStartedText(server));
         return true;
-      } catch (RefusedException | IOException e) {
-        shell.note("the pool of %s cannot be repaired now: %s".formatted(server, e.getMessage()));
+      } catch (BackstayException | IOException e) {
+        shell.printProgress(
+            "the pool of %s cannot be repaired now: %s".formatted(server, e.getMessage()));
         return false;
       }
     }
 
-    private static String hurried(String server) {
+    private static String repairStartedText(String server) {
       return "the pool of %s rebuilds missing shards at full speed; to follow it: backstay repair status"
           .formatted(server);
     }
@@ -195,10 +196,11 @@ public final class RepairCommands {
    * @param heals one entry for each copy that was searched for damage
    */
   record Repaired(
-      @JsonUnwrapped Completed<NewCopiesWorkflow.Result> copies, List<HealWorkflow.Result> heals) {
+      @JsonUnwrapped CompletedRun<NewCopiesWorkflow.Result> copies,
+      List<HealWorkflow.Result> heals) {
     String text() {
       return Stream.concat(heals.stream(), Stream.of(copies.result()))
-          .flatMap(result -> ResultTexts.of(result).stream())
+          .flatMap(result -> ResultFormatter.format(result).stream())
           .collect(Collectors.joining("\n"));
     }
   }

@@ -1,12 +1,12 @@
 package io.backstay.cli.doctor;
 
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.run.Completed;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.run.CompletedRun;
 import io.backstay.client.run.RunHandle;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
@@ -49,7 +49,7 @@ public final class RunRecoveryCommand extends ShellCommand {
           "How long to wait for a server that may have the missing data. Default: 15m. After"
               + " this timeout, the recovery falls back to other methods that preserve the data in"
               + " the volume.")
-  private String patience;
+  private String timeout;
 
   @Mixin private DetachOption detach;
 
@@ -62,22 +62,25 @@ public final class RunRecoveryCommand extends ShellCommand {
 
   private int recover(RecoverySession session) throws Exception {
     Optional<RunHandle<Result>> run =
-        session.start(new RecoverGroupWorkflow.Input(volume.orElse(null), patience));
-    List<String> remaining = session.expectedToRemain();
-    remaining.forEach(finding -> shell.output().say("not repaired: " + Quantity.times(finding)));
+        session.start(new RecoverGroupWorkflow.Input(volume.orElse(null), timeout));
+    List<String> remaining = session.untreatedFindings();
+    remaining.forEach(finding ->
+        shell.output().printMessage("not repaired: " + UnitFormat.localizeTimes(finding)));
     RunPrinter printer = new RunPrinter(shell);
     if (run.isEmpty()) {
-      Result result = print(session.resultWithoutRun(), done -> ResultTexts.of(done).orElseThrow());
-      return result.needsOperator() ? Failure.EXIT_FINDINGS : 0;
+      Result result =
+          print(session.resultWithoutRun(), done -> ResultFormatter.format(done).orElseThrow());
+      return result.needsOperator() ? CommandError.EXIT_FINDINGS : 0;
     }
     if (detach.isSet() && !session.hasApprovals()) {
-      printer.print(run.get(), RunPrinter.Stay.DETACH);
-      return remaining.isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+      printer.print(run.get(), RunPrinter.WaitMode.DETACH);
+      return remaining.isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
     }
-    try (var _ = session.approveWhenAsked()) {
-      Completed<Result> done = printer.follow(run.get());
+    try (var _ = session.approveOnRequest()) {
+      CompletedRun<Result> done = printer.follow(run.get());
       return printer.print(
-          new Completed<>(done.workflowId(), done.runId(), session.confirmed(done.result())));
+          new CompletedRun<>(
+              done.workflowId(), done.runId(), session.recheckFindings(done.result())));
     }
   }
 }

@@ -2,18 +2,18 @@ package io.backstay.cli.dqlite;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
+import io.backstay.dqlite.ClusterConfiguration;
 import io.backstay.dqlite.ClusterMember;
-import io.backstay.dqlite.Configuration;
+import io.backstay.dqlite.ClusterRebuilder;
 import io.backstay.dqlite.DamagedFileException;
-import io.backstay.dqlite.MembersFile;
-import io.backstay.dqlite.Newest;
-import io.backstay.dqlite.Newest.Acknowledged;
+import io.backstay.dqlite.MembersYaml;
 import io.backstay.dqlite.NodeCopy;
-import io.backstay.dqlite.Recovery;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.dqlite.RecoverableState;
+import io.backstay.dqlite.RecoverableState.Completeness;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -38,8 +38,8 @@ public final class DqliteCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new DqliteCommands())
-        .addSubcommand(new Inspect().in(shell))
-        .addSubcommand(new Recover().in(shell));
+        .addSubcommand(new Inspect().withShell(shell))
+        .addSubcommand(new Recover().withShell(shell));
   }
 
   @Command(
@@ -59,11 +59,11 @@ public final class DqliteCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<NodeCopy> copies = ClusterCopies.read(directories);
-      Optional<Newest> newest = Newest.of(copies);
+      List<NodeCopy> copies = ClusterCopyLoader.read(directories);
+      Optional<RecoverableState> newest = RecoverableState.assemble(copies);
       InspectReport report = InspectReport.of(copies, newest);
-      shell.output().object(report, () -> DqliteText.of(report));
-      return report.isGood() ? 0 : Failure.EXIT_FINDINGS;
+      shell.output().printObject(report, () -> DqliteReportFormatter.format(report));
+      return report.isGood() ? 0 : CommandError.EXIT_FINDINGS;
     }
   }
 
@@ -99,9 +99,9 @@ public final class DqliteCommands {
     private Optional<Path> cluster = Optional.empty();
 
     @ArgGroup(multiplicity = "1")
-    private Where where;
+    private DestinationOptions destination;
 
-    static final class Where {
+    static final class DestinationOptions {
       @Option(
           names = "--to",
           paramLabel = "OUT",
@@ -124,38 +124,43 @@ public final class DqliteCommands {
 
     @Override
     public Integer call() throws Exception {
-      if (where.cluster != null) return inPlace();
-      Path target = where.target;
+      if (destination.cluster != null) return recoverInPlace();
+      Path target = destination.target;
       if (Files.exists(target))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.ALREADY_EXISTS, "the output directory must not already exist")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "the output directory must not already exist")
                 .found(target + " exists")
                 .next("specify another path with --to"));
-      Optional<Configuration> wanted = Optional.empty();
+      Optional<ClusterConfiguration> wanted = Optional.empty();
       if (cluster.isPresent()) wanted = Optional.of(members(cluster.get()));
-      List<NodeCopy> copies = ClusterCopies.read(directories.stream().map(Path::of).toList());
-      Newest newest =
-          Newest.of(copies)
+      List<NodeCopy> copies = ClusterCopyLoader.read(directories.stream().map(Path::of).toList());
+      RecoverableState recoverableState =
+          RecoverableState.assemble(copies)
               .orElseThrow(() ->
-                  new RefusedException(
-                      Refusal.of(RefusalCode.CORRUPT, "none of the copies has usable data")
-                          .found(DqliteText.damages(InspectReport.of(copies, Optional.empty())))
+                  new BackstayException(
+                      ErrorInfo.of(ErrorCode.CORRUPT, "none of the copies has usable data")
+                          .found(
+                              DqliteReportFormatter.damages(
+                                  InspectReport.of(copies, Optional.empty())))
                           .next("look for copies of other nodes, or for older copies")));
-      newest.requireOneCluster();
-      Configuration configuration = wanted.orElseGet(newest::configuration);
-      List<Recovery.Made> made = write(newest, configuration, target);
-      RecoverReport report = RecoverReport.of(newest, made);
-      shell.output().object(report, () -> DqliteText.of(report));
-      return newest.acknowledged() == Acknowledged.INCOMPLETE ? Failure.EXIT_PARTIAL : 0;
+      recoverableState.requireOneCluster();
+      ClusterConfiguration configuration = wanted.orElseGet(recoverableState::configuration);
+      List<ClusterRebuilder.RebuiltNode> made = write(recoverableState, configuration, target);
+      RecoverReport report = RecoverReport.of(recoverableState, made);
+      shell.output().printObject(report, () -> DqliteReportFormatter.format(report));
+      return recoverableState.completeness() == Completeness.INCOMPLETE
+          ? CommandError.EXIT_PARTIAL
+          : 0;
     }
 
-    private static List<Recovery.Made> write(
-        Newest newest, Configuration configuration, Path target) throws RefusedException {
+    private static List<ClusterRebuilder.RebuiltNode> write(
+        RecoverableState recoverableState, ClusterConfiguration configuration, Path target)
+        throws BackstayException {
       try {
-        return Recovery.write(newest, configuration, target);
+        return ClusterRebuilder.write(recoverableState, configuration, target);
       } catch (IOException e) {
-        throw new RefusedException(
-            Refusal.of(RefusalCode.UNUSABLE_PATH, "the new directories cannot be written")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "the new directories cannot be written")
                 .found(String.valueOf(e.getMessage()))
                 .next(
                     "the copies are unchanged; use --to with a path that has enough space for %d nodes"
@@ -163,32 +168,32 @@ public final class DqliteCommands {
       }
     }
 
-    private int inPlace() throws Exception {
+    private int recoverInPlace() throws Exception {
       if (cluster.isPresent())
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "--cluster needs --to")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "--cluster needs --to")
                 .next(
                     "omit --cluster: the recovered cluster consists of the nodes whose"
                         + " directories you specify"));
-      return new InPlaceRecovery(shell).run(where.cluster, directories, yes);
+      return new InPlaceRecovery(shell).run(destination.cluster, directories, yes);
     }
 
-    private static Configuration members(Path file) throws IOException, RefusedException {
+    private static ClusterConfiguration members(Path file) throws IOException, BackstayException {
       try {
-        List<ClusterMember> members = MembersFile.read(Files.readString(file));
-        Configuration wanted = new Configuration(members);
+        List<ClusterMember> members = MembersYaml.parse(Files.readString(file));
+        ClusterConfiguration wanted = new ClusterConfiguration(members);
         if (!wanted.voters().isEmpty()) return wanted;
         throw new DamagedFileException("no node has role 0 (voter)");
       } catch (NoSuchFileException e) {
-        throw refused(file, "the file does not exist");
+        throw refusedError(file, "the file does not exist");
       } catch (IOException | IllegalArgumentException e) {
-        throw refused(file, e.getMessage());
+        throw refusedError(file, e.getMessage());
       }
     }
 
-    private static RefusedException refused(Path file, String found) {
-      return new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "cannot read the list of nodes for the new cluster")
+    private static BackstayException refusedError(Path file, String found) {
+      return new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "cannot read the list of nodes for the new cluster")
               .found(file + ": " + found)
               .next(
                   "write three lines for each node: '- Address: HOST:PORT', '  ID: NUMBER', "

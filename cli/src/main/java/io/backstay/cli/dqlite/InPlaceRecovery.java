@@ -1,53 +1,55 @@
 package io.backstay.cli.dqlite;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.client.GroupClient;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunHandle;
-import io.backstay.model.RefusedException;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
+import io.backstay.model.BackstayException;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code dqlite recover --in-place}: starts {@link RecoverRaftWorkflow}, and answers its approval
+ * {@code dqlite recover --in-place}: starts {@link RecoverDqliteWorkflow}, and answers its approval
  * request. If the command is interrupted, run it again to resume.
  */
 public record InPlaceRecovery(Shell shell) {
 
   int run(String cluster, List<String> nodes, boolean agreed)
-      throws RefusedException, IOException, InterruptedException {
-    RecoverRaftWorkflow.Input input = new RecoverRaftWorkflow.Input(cluster, nodes);
+      throws BackstayException, IOException, InterruptedException {
+    RecoverDqliteWorkflow.Input input = new RecoverDqliteWorkflow.Input(cluster, nodes);
     GroupClient client = shell.client();
-    RunHandle<RecoverRaftWorkflow.Result> run = client.runs().start(input);
-    Optional<RecoverWorkflow.Question> question =
-        client.recoveries().awaitQuestion(run, cluster, shell.output()::say);
-    if (question.isPresent()) answer(question.get(), client.recoveries(), agreed);
+    RunHandle<RecoverDqliteWorkflow.Result> run = client.runs().start(input);
+    Optional<RecoverWorkflow.ApprovalRequest> question =
+        client.recoveries().awaitApprovalRequest(run, cluster, shell.output()::printMessage);
+    if (question.isPresent()) respondToApproval(question.get(), client.recoveries(), agreed);
     RunPrinter printer = new RunPrinter(shell);
     return printer.print(printer.await(run));
   }
 
-  private void answer(RecoverWorkflow.Question question, RecoveryClient recoveries, boolean agreed)
-      throws RefusedException, IOException, InterruptedException {
-    shell.output().say(question.finding());
-    if (!agreed && !shell.answers()) {
+  private void respondToApproval(
+      RecoverWorkflow.ApprovalRequest approvalRequest, RecoveryClient recoveries, boolean agreed)
+      throws BackstayException, IOException, InterruptedException {
+    shell.output().printMessage(approvalRequest.finding());
+    if (!agreed && !shell.isInteractive()) {
       shell
           .output()
-          .say(
+          .printMessage(
               "the recovery is waiting for your approval: backstay run approve recover/"
-                  + question.volume());
+                  + approvalRequest.volume());
       return;
     }
     try {
-      if (!agreed) new Confirmation(shell).ask(question.volume(), question.loses());
-    } catch (RefusedException e) {
-      recoveries.refuse(question);
+      if (!agreed)
+        new ConfirmationPrompt(shell).confirm(approvalRequest.volume(), approvalRequest.loses());
+    } catch (BackstayException e) {
+      recoveries.reject(approvalRequest);
       throw e;
     }
-    recoveries.approve(question);
+    recoveries.approve(approvalRequest);
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.cli.dqlite;
 
 import io.backstay.dqlite.ClusterMember;
-import io.backstay.dqlite.Damage;
-import io.backstay.dqlite.Newest;
-import io.backstay.dqlite.Newest.Acknowledged;
 import io.backstay.dqlite.NodeCopy;
+import io.backstay.dqlite.NodeFileDamage;
 import io.backstay.dqlite.NodeRole;
-import io.backstay.dqlite.Position;
+import io.backstay.dqlite.RaftPosition;
+import io.backstay.dqlite.RecoverableState;
+import io.backstay.dqlite.RecoverableState.Completeness;
 import io.backstay.dqlite.SplitCluster;
 import java.util.List;
 import java.util.Optional;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param newest the newest state that can be built by combining all copies; null if there is none
  */
-record InspectReport(@Nullable State newest, List<Copy> copies) {
+record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
 
   /**
    * @param directories directories of the copies that contain this state
@@ -26,25 +26,27 @@ record InspectReport(@Nullable State newest, List<Copy> copies) {
    *     is missing
    * @param split null if all copies belong to the same cluster
    */
-  record State(
+  record ClusterState(
       long term,
       long index,
       List<String> directories,
       List<Node> members,
-      Acknowledged acknowledged,
+      Completeness acknowledged,
       int votersNeeded,
       List<String> wholeVoters,
-      @Nullable Split split) {
-    static State of(Newest newest) {
-      return new State(
-          newest.position().term(),
-          newest.position().index(),
-          newest.newestCopies().stream().map(copy -> copy.directory().toString()).toList(),
-          newest.configuration().members().stream().map(Node::of).toList(),
-          newest.acknowledged(),
-          newest.votersNeeded(),
-          newest.wholeVoters().stream().map(ClusterMember::address).toList(),
-          newest.split().map(Split::of).orElse(null));
+      @Nullable Divergence split) {
+    static ClusterState of(RecoverableState recoverableState) {
+      return new ClusterState(
+          recoverableState.position().term(),
+          recoverableState.position().index(),
+          recoverableState.newestCopies().stream()
+              .map(copy -> copy.directory().toString())
+              .toList(),
+          recoverableState.configuration().members().stream().map(Node::of).toList(),
+          recoverableState.completeness(),
+          recoverableState.votersNeeded(),
+          recoverableState.intactVoters().stream().map(ClusterMember::address).toList(),
+          recoverableState.split().map(Divergence::of).orElse(null));
     }
   }
 
@@ -55,9 +57,9 @@ record InspectReport(@Nullable State newest, List<Copy> copies) {
    * @param recovered directories of the recovered cluster
    * @param old directories of old nodes that continued separately
    */
-  record Split(long index, List<String> recovered, List<String> old) {
-    static Split of(SplitCluster split) {
-      return new Split(split.index(), names(split.recovered()), names(split.old()));
+  record Divergence(long index, List<String> recovered, List<String> old) {
+    static Divergence of(SplitCluster split) {
+      return new Divergence(split.index(), names(split.recovered()), names(split.old()));
     }
 
     private static List<String> names(List<NodeCopy> copies) {
@@ -80,7 +82,7 @@ record InspectReport(@Nullable State newest, List<Copy> copies) {
    * @param snapshotIndex null without a snapshot
    * @param log first and last index of each readable part of the log
    */
-  record Copy(
+  record CopyInfo(
       String directory,
       @Nullable Node node,
       long electionTerm,
@@ -89,31 +91,31 @@ record InspectReport(@Nullable State newest, List<Copy> copies) {
       Long snapshotIndex,
       String log,
       boolean isDamaged,
-      List<Damage> damages) {
-    static Copy of(NodeCopy copy) {
-      Position end = copy.end();
-      return new Copy(
+      List<NodeFileDamage> damages) {
+    static CopyInfo of(NodeCopy copy) {
+      RaftPosition end = copy.endPosition();
+      return new CopyInfo(
           copy.directory().toString(),
           copy.node().map(Node::of).orElse(null),
           copy.term(),
           end.term(),
           end.index(),
           copy.snapshotIndex().orElse(null),
-          copy.logText(),
+          copy.formatLogRanges(),
           copy.isDamaged(),
           copy.damages());
     }
   }
 
-  static InspectReport of(List<NodeCopy> copies, Optional<Newest> newest) {
+  static InspectReport of(List<NodeCopy> copies, Optional<RecoverableState> newest) {
     return new InspectReport(
-        newest.map(State::of).orElse(null),
-        newest.map(Newest::copies).orElse(copies).stream().map(Copy::of).toList());
+        newest.map(ClusterState::of).orElse(null),
+        newest.map(RecoverableState::copies).orElse(copies).stream().map(CopyInfo::of).toList());
   }
 
   boolean isGood() {
     return newest != null
-        && List.of(Acknowledged.ALL, Acknowledged.UNCONFIRMED).contains(newest.acknowledged())
-        && copies.stream().noneMatch(Copy::isDamaged);
+        && List.of(Completeness.ALL, Completeness.UNCONFIRMED).contains(newest.acknowledged())
+        && copies.stream().noneMatch(CopyInfo::isDamaged);
   }
 }

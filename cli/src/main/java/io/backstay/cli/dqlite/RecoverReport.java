@@ -1,8 +1,8 @@
 package io.backstay.cli.dqlite;
 
-import io.backstay.dqlite.Newest;
-import io.backstay.dqlite.Position;
-import io.backstay.dqlite.Recovery;
+import io.backstay.dqlite.ClusterRebuilder;
+import io.backstay.dqlite.RaftPosition;
+import io.backstay.dqlite.RecoverableState;
 import java.util.List;
 
 /**
@@ -12,28 +12,31 @@ import java.util.List;
  * @param term the last term in their log
  * @param index the last index in their log
  */
-record RecoverReport(InspectReport.State newest, long term, long index, List<Made> made) {
+record RecoverReport(
+    InspectReport.ClusterState newest, long term, long index, List<RecoveredNode> made) {
 
   /**
    * @param otherFiles files carried over from this node's copy, such as certificates
    * @param hadCopy whether there was a copy of this node
    */
-  record Made(InspectReport.Node node, String directory, boolean hadCopy, List<String> otherFiles) {
-    static Made of(Recovery.Made made) {
-      return new Made(
-          InspectReport.Node.of(made.node()),
-          made.directory().toString(),
-          made.hadCopy(),
-          made.otherFiles());
+  record RecoveredNode(
+      InspectReport.Node node, String directory, boolean hadCopy, List<String> otherFiles) {
+    static RecoveredNode of(ClusterRebuilder.RebuiltNode rebuiltNode) {
+      return new RecoveredNode(
+          InspectReport.Node.of(rebuiltNode.node()),
+          rebuiltNode.directory().toString(),
+          rebuiltNode.hadCopy(),
+          rebuiltNode.otherFiles());
     }
   }
 
-  static RecoverReport of(Newest newest, List<Recovery.Made> made) {
-    Position end = Recovery.end(newest);
+  static RecoverReport of(
+      RecoverableState recoverableState, List<ClusterRebuilder.RebuiltNode> made) {
+    RaftPosition end = ClusterRebuilder.endPosition(recoverableState);
     return new RecoverReport(
-        InspectReport.State.of(newest),
+        InspectReport.ClusterState.of(recoverableState),
         end.term(),
         end.index(),
-        made.stream().map(Made::of).toList());
+        made.stream().map(RecoveredNode::of).toList());
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.cli.drill;
 
+import io.backstay.cli.harness.ContinuousWriter;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.harness.SteadyClient;
-import io.backstay.cli.harness.WrittenVolume;
-import io.backstay.device.LinuxMounts;
+import io.backstay.cli.harness.WorkloadVolume;
+import io.backstay.device.LinuxPoolMounts;
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.PoolScheme;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErasureScheme;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import java.util.function.Consumer;
  * with {@code recover run}. Finally, every byte at each archive is compared with the data that the
  * client wrote.
  */
-record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
+record Drill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
   /** Must match the volume name in the file paths of {@link DrillKind}. */
   static final String VOLUME = "drill";
 
@@ -50,55 +50,55 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
       String release) {}
 
   Result run(DrillKind kind, String release)
-      throws IOException, InterruptedException, RefusedException {
-    say.accept("starting a group in " + group.directory());
+      throws IOException, InterruptedException, BackstayException {
+    onProgress.accept("starting a group in " + group.directory());
     if (kind == DrillKind.DISKS_LOST)
       group.up(
           "--archives", "2", "--test", "--disks", kind.server + "=" + String.join(",", disks()));
     else group.up("--archives", "2");
-    try (WrittenVolume volume =
-        new WrittenVolume(group, VOLUME, sizeBytes, group.time().random())) {
+    try (WorkloadVolume volume =
+        new WorkloadVolume(group, VOLUME, sizeBytes, group.env().random())) {
       String size = Long.toString(sizeBytes);
-      volume.add("--size", size, "--archive", "a0,a1", "--cut-interval", "1s");
-      say.accept(
+      volume.addToGroup("--size", size, "--archive", "a0,a1", "--cut-interval", "1s");
+      onProgress.accept(
           "making a full backup of a %d MiB volume; then a client starts writing"
               .formatted(sizeBytes >> 20));
-      group.succeed("backup", "full", VOLUME);
+      group.runChecked("backup", "full", VOLUME);
       group.awaitHealthy();
       return run(kind, release, volume);
     }
   }
 
-  private Result run(DrillKind kind, String release, WrittenVolume volume)
-      throws IOException, InterruptedException, RefusedException {
-    SteadyClient<?> client = volume.writer().client();
-    Instant begun = group.time().now();
+  private Result run(DrillKind kind, String release, WorkloadVolume volume)
+      throws IOException, InterruptedException, BackstayException {
+    ContinuousWriter<?> client = volume.writer().client();
+    Instant startedAt = group.env().now();
     client.start();
-    client.awaitMore(WRITES);
-    if (kind.isOfVolume()) {
+    client.awaitMoreWrites(WRITES);
+    if (kind.isVolumeScoped()) {
       client.pause();
-      group.succeed("snapshot", "take", VOLUME);
+      group.runChecked("snapshot", "take", VOLUME);
     }
     Optional<Long> degraded =
         kind == DrillKind.DISKS_LOST
             ? Optional.of(loseFirstDisk(kind.server, volume))
             : Optional.empty();
-    long failed = group.time().nanos();
+    long failed = group.env().nanoTime();
     if (degraded.isPresent()) failDisk(kind.server, 1);
-    else fail(kind);
+    else injectFailure(kind);
     group.awaitFindings(kind.finding, kinds -> kinds.contains(kind.finding));
-    long found = group.time().nanos();
+    long found = group.env().nanoTime();
     if (degraded.isPresent()) restoreWithoutDisks(kind.server, degraded.get(), volume);
-    say.accept("doctor found %s; $ backstay recover run --yes".formatted(kind.finding));
-    group.succeed("recover", "run", "--yes");
+    onProgress.accept("doctor found %s; $ backstay recover run --yes".formatted(kind.finding));
+    group.runChecked("recover", "run", "--yes");
     group.awaitHealthy();
-    long recovered = group.time().nanos();
+    long recovered = group.env().nanoTime();
     if (!client.isWriting()) client.start();
-    client.awaitMore(WRITES);
-    volume.compareCopies(say);
+    client.awaitMoreWrites(WRITES);
+    volume.compareCopies(onProgress);
     return new Result(
-        kind.word(),
-        begun,
+        kind.externalName(),
+        startedAt,
         kind.finding,
         (found - failed) / 1e9,
         (recovered - found) / 1e9,
@@ -111,54 +111,56 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   /** Directories stand in for the disks, because mounting needs privileges. */
   private List<String> disks() throws IOException {
     List<String> disks = new ArrayList<>();
-    for (int i = 1; i <= PoolScheme.DEFAULT.shards(); i++)
+    for (int i = 1; i <= ErasureScheme.DEFAULT.shardCount(); i++)
       disks.add(
-          Files.createDirectories(group.directory().resolveSibling("d" + i + LinuxMounts.STAND_IN))
+          Files.createDirectories(
+                  group.directory().resolveSibling("d" + i + LinuxPoolMounts.FAKE_DISK))
               .toString());
     return disks;
   }
 
   /** Returns the gid of a point that the archive stored without that disk. */
-  private long loseFirstDisk(String archive, WrittenVolume volume)
-      throws IOException, InterruptedException, RefusedException {
+  private long loseFirstDisk(String archive, WorkloadVolume volume)
+      throws IOException, InterruptedException, BackstayException {
     failDisk(archive, 0);
     group.awaitFindings(
-        "a missing disk", kinds -> kinds.contains(Problem.Kind.POOL_DISK_MISSING.word()));
-    volume.writer().client().awaitMore(WRITES);
+        "a missing disk", kinds -> kinds.contains(Problem.Kind.POOL_DISK_MISSING.externalName()));
+    volume.writer().client().awaitMoreWrites(WRITES);
     long gid = volume.pauseAndSnapshot();
     volume.awaitPoint(archive, gid);
     return gid;
   }
 
-  private void failDisk(String archive, int index) throws IOException, RefusedException {
+  private void failDisk(String archive, int index) throws IOException, BackstayException {
     String disk = disks().get(index);
-    say.accept("$ backstay drill fail-disk %s %s".formatted(archive, disk));
-    group.succeed("drill", "fail-disk", archive, disk, "--duration", "1h");
+    onProgress.accept("$ backstay drill fail-disk %s %s".formatted(archive, disk));
+    group.runChecked("drill", "fail-disk", archive, disk, "--duration", "1h");
   }
 
   /** Afterwards the client writes again; its changes wait on the proxy until the disks return. */
-  private void restoreWithoutDisks(String archive, long gid, WrittenVolume volume)
-      throws IOException, InterruptedException, RefusedException {
-    volume.compare(archive, gid);
-    say.accept(archive + " restored every byte from its remaining four disks");
+  private void restoreWithoutDisks(String archive, long gid, WorkloadVolume volume)
+      throws IOException, InterruptedException, BackstayException {
+    volume.restoreAndCompare(archive, gid);
+    onProgress.accept(archive + " restored every byte from its remaining four disks");
     volume.writer().client().start();
-    volume.writer().client().awaitMore(WRITES);
-    say.accept("bringing the disks back: $ backstay drill end");
-    group.succeed("drill", "end");
+    volume.writer().client().awaitMoreWrites(WRITES);
+    onProgress.accept("bringing the disks back: $ backstay drill end");
+    group.runChecked("drill", "end");
     group.awaitFindings(
         "no missing disks",
         kinds ->
-            !kinds.contains(Problem.Kind.POOL_RESTORE_ONLY.word())
-                && !kinds.contains(Problem.Kind.POOL_DISK_MISSING.word()));
+            !kinds.contains(Problem.Kind.POOL_RESTORE_ONLY.externalName())
+                && !kinds.contains(Problem.Kind.POOL_DISK_MISSING.externalName()));
     // Their errors have made the disks suspect, and only an operator can clear that.
-    for (String disk : disks().subList(0, 2)) group.succeed("disk", "add", archive, disk);
+    for (String disk : disks().subList(0, 2)) group.runChecked("disk", "add", archive, disk);
   }
 
   /** Renames the files before killing the server, because the supervisor restarts it at once. */
-  private void fail(DrillKind kind) throws IOException, InterruptedException {
-    say.accept("%s: killing %s, removing %s".formatted(kind.word(), kind.server, kind.files));
+  private void injectFailure(DrillKind kind) throws IOException, InterruptedException {
+    onProgress.accept(
+        "%s: killing %s, removing %s".formatted(kind.externalName(), kind.server, kind.files));
     Path files = group.directory().resolve(kind.files);
-    DrillKind.lose(files, group.directory().resolveSibling("lost"));
+    DrillKind.simulateLoss(files, group.directory().resolveSibling("lost"));
     group.killIfRunning(kind.server);
   }
 }

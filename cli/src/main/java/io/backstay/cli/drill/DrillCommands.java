@@ -3,22 +3,22 @@ package io.backstay.cli.drill;
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.DownloadNote;
+import io.backstay.cli.command.DownloadNotice;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.demo.DemoDirectory;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.terminal.MissingAnswers;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Sizes;
+import io.backstay.cli.terminal.PartialResultWarning;
+import io.backstay.cli.terminal.SizeConverter;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.connection.Partial;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.point.PointClient;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.Version;
-import io.backstay.policy.DurationText;
+import io.backstay.policy.DurationFormatter;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.restore.RestoreDrillWorkflow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -63,9 +63,9 @@ public final class DrillCommands {
   public static CommandLine of(Shell shell, CommandRunner commands) {
     CommandLine line =
         new CommandLine(new DrillCommands())
-            .addSubcommand(new Run(commands).in(shell))
-            .addSubcommand(new Restore().in(shell))
-            .addSubcommand(new Report().in(shell));
+            .addSubcommand(new Run(commands).withShell(shell))
+            .addSubcommand(new Restore().withShell(shell))
+            .addSubcommand(new Report().withShell(shell));
     SimulatedFailureCommands.addTo(line, shell);
     return line;
   }
@@ -97,7 +97,7 @@ public final class DrillCommands {
         names = "--size",
         paramLabel = "SIZE",
         defaultValue = "64M",
-        converter = Sizes.class,
+        converter = SizeConverter.class,
         description = "Size of the volume. Default: ${DEFAULT-VALUE}.")
     private long sizeBytes;
 
@@ -112,7 +112,7 @@ public final class DrillCommands {
     public Integer call() throws Exception {
       List<Drill.Result> results =
           kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
-      shell.output().list(results, () -> text(results));
+      shell.output().printList(results, () -> text(results));
       return 0;
     }
 
@@ -122,12 +122,13 @@ public final class DrillCommands {
         throw new ParameterException(
             spec.commandLine(),
             "'%s' is not one of %s, %s, all"
-                .formatted(kind, String.join(", ", DrillKind.words()), LeaderDrill.KIND));
+                .formatted(kind, String.join(", ", DrillKind.externalNames()), LeaderDrill.KIND));
       List<Drill.Result> results = new ArrayList<>();
       for (DrillKind each : one.map(List::of).orElse(List.of(DrillKind.values())))
         try (DemoDirectory place = place()) {
           Drill.Result result =
-              new Drill(group(place), sizeBytes, shell.output()::say).run(each, Version.software());
+              new Drill(group(place), sizeBytes, shell.output()::printMessage)
+                  .run(each, Version.fullVersion());
           write(result);
           results.add(result);
         }
@@ -137,18 +138,19 @@ public final class DrillCommands {
     private Drill.Result rehearseLostLeader() throws Exception {
       try (DemoDirectory place = place()) {
         Drill.Result result =
-            new LeaderDrill(group(place), sizeBytes, shell.output()::say).run(Version.software());
+            new LeaderDrill(group(place), sizeBytes, shell.output()::printMessage)
+                .run(Version.fullVersion());
         write(result);
         return result;
       }
     }
 
     private ScratchGroup group(DemoDirectory place) {
-      return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.time());
+      return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.env());
     }
 
     private DemoDirectory place() throws Exception {
-      return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::say);
+      return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::printMessage);
     }
 
     /** Records the result in the group's directory, if that directory exists. */
@@ -156,7 +158,7 @@ public final class DrillCommands {
       if (!Files.isDirectory(reportFile(shell).getParent())) return;
       Files.writeString(
           reportFile(shell),
-          Cbor.json().writeValueAsString(result) + "\n",
+          Cbor.jsonMapper().writeValueAsString(result) + "\n",
           StandardOpenOption.CREATE,
           StandardOpenOption.APPEND);
     }
@@ -181,10 +183,10 @@ public final class DrillCommands {
     @Mixin private ArchiveOrBucketOption archive;
 
     @ArgGroup(exclusive = false)
-    private Machine machine;
+    private Vm vm;
 
     /** The options of 'drill restore --vm'. */
-    static final class Machine {
+    static final class Vm {
       @Option(
           names = "--vm",
           required = true,
@@ -213,23 +215,19 @@ public final class DrillCommands {
 
     @Override
     public Integer call() throws Exception {
-      if (machine != null) {
+      if (vm != null) {
         if (volume != null || archive.name() != null)
           throw new IllegalArgumentException("--vm cannot be combined with --volume or --archive");
         return run(
             shell
                 .client()
-                .machines()
-                .drill(
-                    machine.name,
-                    Optional.ofNullable(machine.host),
-                    machine.directory,
-                    machine.timeout));
+                .vms()
+                .drillInput(vm.name, Optional.ofNullable(vm.host), vm.directory, vm.timeout));
       }
       if (volume == null)
         throw new IllegalArgumentException("'drill restore' requires --volume NAME or --vm VM");
       var input = new RestoreDrillWorkflow.Input(volume, archive.name());
-      new DownloadNote(shell).before(volume, archive.name(), WhichPoint.NEWEST);
+      new DownloadNotice(shell).printEstimate(volume, archive.name(), PointSelector.NEWEST);
       return run(input);
     }
   }
@@ -247,15 +245,16 @@ public final class DrillCommands {
     public Integer call() throws Exception {
       List<Drill.Result> failures = read();
       LocalGroup group = shell.localGroup();
-      boolean isUp = Files.exists(shell.layout().groupFile()) && !group.isStopped(group.read());
-      Partial<List<PointClient.DrillResult>> answers =
-          isUp ? group.client().points().drills() : new Partial<>(List.of(), Map.of());
+      boolean isUp =
+          Files.exists(shell.layout().groupFile()) && !group.isStopped(group.readGroupFile());
+      PartialResult<List<PointClient.DrillResult>> answers =
+          isUp ? group.client().points().drillResults() : new PartialResult<>(List.of(), Map.of());
       List<PointClient.DrillResult> restores = answers.value();
       List<Object> all = new ArrayList<>(failures);
       all.addAll(restores);
       shell
           .output()
-          .list(
+          .printList(
               all,
               () ->
                   Stream.of(
@@ -263,14 +262,14 @@ public final class DrillCommands {
                           restores.isEmpty() ? "" : table(restores))
                       .filter(part -> !part.isEmpty())
                       .collect(Collectors.joining("\n\n")));
-      return MissingAnswers.end(shell.output(), answers, "list the restore drills");
+      return PartialResultWarning.report(shell.output(), answers, "list the restore drills");
     }
 
     private List<Drill.Result> read() throws IOException {
       if (!Files.exists(reportFile(shell))) return List.of();
       List<Drill.Result> results = new ArrayList<>();
       for (String line : Files.readAllLines(reportFile(shell)))
-        results.add(Cbor.json().readValue(line, new TypeReference<Drill.Result>() {}));
+        results.add(Cbor.jsonMapper().readValue(line, new TypeReference<Drill.Result>() {}));
       return results;
     }
   }
@@ -286,13 +285,13 @@ public final class DrillCommands {
     Table table =
         new Table("failure", "time", "found after", "recovered after", "longest wait", "compared");
     for (Drill.Result one : results)
-      table.row(
+      table.addRow(
           one.kind(),
-          Quantity.time(one.time()),
-          Quantity.seconds(one.diagnosisSeconds()),
-          Quantity.seconds(one.recoverySeconds()),
-          Quantity.seconds(one.longestWaitSeconds()),
-          Quantity.bytes(one.bytesCompared()) + ", equal");
+          UnitFormat.time(one.time()),
+          UnitFormat.seconds(one.diagnosisSeconds()),
+          UnitFormat.seconds(one.recoverySeconds()),
+          UnitFormat.seconds(one.longestWaitSeconds()),
+          UnitFormat.bytes(one.bytesCompared()) + ", equal");
     return table.toString();
   }
 
@@ -308,14 +307,14 @@ public final class DrillCommands {
             "compared",
             "release");
     for (PointClient.DrillResult one : results)
-      table.row(
+      table.addRow(
           one.volume(),
-          Quantity.time(one.time()),
+          UnitFormat.time(one.time()),
           one.archive(),
-          one.machine(),
-          Quantity.seconds(one.recoverySeconds()),
-          DurationText.text((long) one.ageSeconds()) + " old",
-          Quantity.bytes(one.bytesCompared()) + ", equal",
+          one.host(),
+          UnitFormat.seconds(one.recoverySeconds()),
+          DurationFormatter.format((long) one.ageSeconds()) + " old",
+          UnitFormat.bytes(one.bytesCompared()) + ", equal",
           one.release());
     return table.toString();
   }

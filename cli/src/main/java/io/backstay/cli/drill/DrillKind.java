@@ -35,25 +35,25 @@ enum DrillKind {
     this.finding = finding;
   }
 
-  String word() {
+  String externalName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  boolean isOfVolume() {
+  boolean isVolumeScoped() {
     return this == VOLUME_LOST;
   }
 
   /** Moves the files away and deletes the server's spare copy of its metadata. */
-  static void lose(Path files, Path to) throws IOException {
+  static void simulateLoss(Path files, Path to) throws IOException {
     Files.deleteIfExists(files.resolveSibling(files.getFileName() + "-copy"));
     Files.move(files, to);
   }
 
   static Optional<DrillKind> of(String word) {
-    return Arrays.stream(values()).filter(kind -> kind.word().equals(word)).findFirst();
+    return Arrays.stream(values()).filter(kind -> kind.externalName().equals(word)).findFirst();
   }
 
-  static List<String> words() {
-    return Arrays.stream(values()).map(DrillKind::word).toList();
+  static List<String> externalNames() {
+    return Arrays.stream(values()).map(DrillKind::externalName).toList();
   }
 }

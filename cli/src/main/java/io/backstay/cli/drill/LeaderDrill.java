@@ -1,12 +1,12 @@
 package io.backstay.cli.drill;
 
+import io.backstay.cli.harness.ContinuousWriter;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.harness.SteadyClient;
-import io.backstay.cli.harness.ThreeHosts;
-import io.backstay.cli.harness.WrittenVolume;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.harness.ThreeHostGroup;
+import io.backstay.cli.harness.WorkloadVolume;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Consumer;
@@ -17,54 +17,55 @@ import java.util.function.Consumer;
  *
  * @param group the first host, where all commands are typed
  */
-record LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
+record LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
   static final String KIND = "leader-lost";
 
-  private static final String FINDING = Problem.Kind.NODE_UNREACHABLE.word();
+  private static final String FINDING = Problem.Kind.NODE_UNREACHABLE.externalName();
 
-  Drill.Result run(String release) throws IOException, InterruptedException, RefusedException {
-    ThreeHosts hosts = ThreeHosts.start(group, say);
-    try (WrittenVolume volume =
-        new WrittenVolume(group, Drill.VOLUME, sizeBytes, group.time().random())) {
+  Drill.Result run(String release) throws IOException, InterruptedException, BackstayException {
+    ThreeHostGroup hosts = ThreeHostGroup.start(group, onProgress);
+    try (WorkloadVolume volume =
+        new WorkloadVolume(group, Drill.VOLUME, sizeBytes, group.env().random())) {
       String size = Long.toString(sizeBytes);
-      volume.add("--size", size, "--archive", "a0", "--cut-interval", "1s");
-      say.accept(
+      volume.addToGroup("--size", size, "--archive", "a0", "--cut-interval", "1s");
+      onProgress.accept(
           "making a full backup of a %d MiB volume; then a client starts writing"
               .formatted(sizeBytes >> 20));
-      group.succeed("backup", "full", Drill.VOLUME);
+      group.runChecked("backup", "full", Drill.VOLUME);
       return run(hosts, volume, release);
     }
   }
 
-  private Drill.Result run(ThreeHosts hosts, WrittenVolume volume, String release)
-      throws IOException, InterruptedException, RefusedException {
-    SteadyClient<?> client = volume.writer().client();
-    Instant begun = group.time().now();
+  private Drill.Result run(ThreeHostGroup hosts, WorkloadVolume volume, String release)
+      throws IOException, InterruptedException, BackstayException {
+    ContinuousWriter<?> client = volume.writer().client();
+    Instant startedAt = group.env().now();
     client.start();
-    client.awaitMore(Drill.WRITES);
+    client.awaitMoreWrites(Drill.WRITES);
 
-    String leader = hosts.awaitSettled();
-    say.accept("%s: killing the leader, %s".formatted(KIND, leader));
-    long killed = group.time().nanos();
+    String leader = hosts.awaitHealthyLeader();
+    onProgress.accept("%s: killing the leader, %s".formatted(KIND, leader));
+    long killed = group.env().nanoTime();
     hosts.kill(leader);
-    String successor = hosts.awaitSuccessor(leader);
+    String successor = hosts.awaitNewLeader(leader);
     double electionSeconds = secondsSince(killed);
-    say.accept("%s leads after %s".formatted(successor, Quantity.seconds(electionSeconds)));
+    onProgress.accept(
+        "%s leads after %s".formatted(successor, UnitFormat.seconds(electionSeconds)));
 
     group.awaitFindings(FINDING, kinds -> kinds.contains(FINDING));
-    say.accept(
+    onProgress.accept(
         "doctor found %s; taking a snapshot and restoring it without %s"
             .formatted(FINDING, leader));
-    client.awaitMore(Drill.WRITES);
-    volume.compareCopies(say);
+    client.awaitMoreWrites(Drill.WRITES);
+    volume.compareCopies(onProgress);
 
-    say.accept("starting %s again, and waiting for it to catch up".formatted(leader));
-    long revived = group.time().nanos();
-    hosts.revive();
-    hosts.awaitSettled();
+    onProgress.accept("starting %s again, and waiting for it to catch up".formatted(leader));
+    long revived = group.env().nanoTime();
+    hosts.restartKilled();
+    hosts.awaitHealthyLeader();
     return new Drill.Result(
         KIND,
-        begun,
+        startedAt,
         FINDING,
         electionSeconds,
         secondsSince(revived),
@@ -75,6 +76,6 @@ record LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   }
 
   private double secondsSince(long nanos) {
-    return (group.time().nanos() - nanos) / 1e9;
+    return (group.env().nanoTime() - nanos) / 1e9;
   }
 }

@@ -2,16 +2,16 @@ package io.backstay.cli.drill;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.SimulatedFailure;
-import io.backstay.host.failure.SimulatedFailures;
+import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.PoolFacts;
-import io.backstay.workflow.core.Span;
+import io.backstay.wire.PoolInfo;
+import io.backstay.workflow.core.DurationParser;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -38,19 +38,20 @@ final class SimulatedFailureCommands {
     drill
         .addSubcommand(new FailServer(shell))
         .addSubcommand(new FailDisk(shell))
-        .addSubcommand(new Partition().in(shell))
-        .addSubcommand(new ListFailures().in(shell))
-        .addSubcommand(new End().in(shell));
+        .addSubcommand(new Partition().withShell(shell))
+        .addSubcommand(new ListFailures().withShell(shell))
+        .addSubcommand(new End().withShell(shell));
   }
 
   /**
    * The active simulated failures, printed by each of these commands
    * (docs/reference/schemas/drill-list.json).
    */
-  record Simulated(List<SimulatedFailure> simulated) {
-    static int answer(Shell shell) throws IOException {
-      Simulated now = new Simulated(shell.layout().simulatedFailures().at(shell.time().now()));
-      shell.output().object(now, now::text);
+  record ActiveFailures(List<SimulatedFailure> simulated) {
+    static int print(Shell shell) throws IOException {
+      ActiveFailures now =
+          new ActiveFailures(shell.layout().simulatedFailures().activeAt(shell.env().now()));
+      shell.output().printObject(now, now::text);
       return 0;
     }
 
@@ -59,12 +60,12 @@ final class SimulatedFailureCommands {
       return String.join(
           "\n",
           simulated.stream()
-              .map(one -> "%s until %s".formatted(one.what(), Quantity.time(one.until())))
+              .map(one -> "%s until %s".formatted(one.description(), UnitFormat.time(one.until())))
               .toList());
     }
   }
 
-  static final class Lasting {
+  static final class FailureOptions {
     @Option(
         names = "--duration",
         paramLabel = "D",
@@ -72,13 +73,15 @@ final class SimulatedFailureCommands {
         description = "Duration of the failure, such as 30s, 5m or 2h. Default: 1m.")
     private String duration;
 
-    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> targets, Optional<String> disk)
-        throws IOException, InterruptedException, RefusedException {
-      Duration length = Span.parse(duration);
-      String attempted = "simulate %s of %s".formatted(kind.word(), String.join(" and ", targets));
+    int injectFailure(
+        Shell shell, SimulatedFailure.Kind kind, List<String> targets, Optional<String> disk)
+        throws IOException, InterruptedException, BackstayException {
+      Duration length = DurationParser.parse(duration);
+      String attempted =
+          "simulate %s of %s".formatted(kind.externalName(), String.join(" and ", targets));
       if (length.isZero() || length.compareTo(DURATION_MAX) > 0)
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "a simulated failure cannot last longer than a day")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "a simulated failure cannot last longer than a day")
                 .attempted(attempted)
                 .found("--duration " + duration)
                 .next("specify a duration such as 5m"));
@@ -88,25 +91,24 @@ final class SimulatedFailureCommands {
         servers.add(target.equals(LEADER) ? leader(shell, attempted) : target);
       requireServers(shell, servers, attempted);
       if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
-      Instant now = shell.time().now().truncatedTo(ChronoUnit.SECONDS);
-      SimulatedFailures failures = shell.layout().simulatedFailures();
-      failures.begin(
-          new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
-      awaitSeen(shell);
-      return Simulated.answer(shell);
+      Instant now = shell.env().now().truncatedTo(ChronoUnit.SECONDS);
+      SimulatedFailureStore failures = shell.layout().simulatedFailures();
+      failures.add(new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
+      awaitApplied(shell);
+      return ActiveFailures.print(shell);
     }
 
     private static void requireDisk(Shell shell, String archive, String path, String attempted)
-        throws IOException, InterruptedException, RefusedException {
+        throws IOException, InterruptedException, BackstayException {
       List<String> disks =
           shell.client().status().report().servers().stream()
               .filter(server -> server.name().equals(archive))
               .flatMap(server -> server.pool().stream())
-              .flatMap(pool -> pool.disks().stream().map(PoolFacts.Disk::path))
+              .flatMap(pool -> pool.disks().stream().map(PoolInfo.Disk::path))
               .toList();
       if (!disks.contains(path))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "%s is not a disk of %s".formatted(path, archive))
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is not a disk of %s".formatted(path, archive))
                 .attempted(attempted)
                 .found(
                     disks.isEmpty()
@@ -116,61 +118,61 @@ final class SimulatedFailureCommands {
     }
 
     private static void requireTestGroup(GroupFile group, String attempted)
-        throws RefusedException {
+        throws BackstayException {
       if (!group.test())
-        throw new RefusedException(
-            Refusal.of(RefusalCode.WRONG_STATE, "failures can only be simulated in a test group")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.WRONG_STATE, "failures can only be simulated in a test group")
                 .attempted(attempted)
                 .found("this group was created without --test")
                 .next("to create a test group: backstay up --test --dir NEW_DIRECTORY"));
     }
 
     private static String leader(Shell shell, String attempted)
-        throws IOException, InterruptedException, RefusedException {
+        throws IOException, InterruptedException, BackstayException {
       Optional<String> leader = shell.client().catalog().status().leader();
       return leader.orElseThrow(() ->
-          new RefusedException(
-              Refusal.of(RefusalCode.UNREACHABLE, "the catalog has no leader")
+          new BackstayException(
+              ErrorInfo.of(ErrorCode.UNREACHABLE, "the catalog has no leader")
                   .attempted(attempted)
                   .next("backstay catalog status")));
     }
 
     /** Only this host's servers see the failure. For a partition, one side is enough. */
     private static void requireServers(Shell shell, List<String> servers, String attempted)
-        throws IOException, InterruptedException, RefusedException {
-      if (Set.copyOf(servers).size() < servers.size()) throw notTwo(servers);
+        throws IOException, InterruptedException, BackstayException {
+      if (Set.copyOf(servers).size() < servers.size()) throw twoServersRequiredError(servers);
       GroupFile group = shell.group();
-      if (servers.stream().allMatch(group::has)) return;
+      if (servers.stream().allMatch(group::hasServer)) return;
       List<ServerRecord> all =
-          group.hosts().isEmpty() ? group.servers() : shell.client().servers().all();
+          group.hosts().isEmpty() ? group.servers() : shell.client().servers().list();
       List<String> names = all.stream().map(ServerRecord::name).toList();
       for (String server : servers)
         if (!names.contains(server))
-          throw new RefusedException(
-              Refusal.of(RefusalCode.UNKNOWN_SERVER, "the group has no server named " + server)
+          throw new BackstayException(
+              ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "the group has no server named " + server)
                   .attempted(attempted)
                   .found("the group's servers are " + String.join(", ", names))
                   .next("specify one of these servers"));
-      if (servers.stream().anyMatch(group::has)) return;
+      if (servers.stream().anyMatch(group::hasServer)) return;
       ServerRecord remote = all.get(names.indexOf(servers.getFirst()));
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, remote.name() + " runs on another host")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, remote.name() + " runs on another host")
               .attempted(attempted)
-              .next("run the command on " + remote.node()));
+              .next("run the command on " + remote.host()));
     }
   }
 
-  private static RefusedException notTwo(List<String> servers) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "a partition requires two servers")
+  private static BackstayException twoServersRequiredError(List<String> servers) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "a partition requires two servers")
             .attempted("simulate a partition")
             .found(String.join(" ", servers))
             .next("backstay drill partition s0 p0"));
   }
 
   /** Waits long enough for the servers to notice the change. */
-  private static void awaitSeen(Shell shell) throws InterruptedException {
-    shell.time().sleep(SimulatedFailures.LOOK_EVERY.multipliedBy(2));
+  private static void awaitApplied(Shell shell) throws InterruptedException {
+    shell.env().sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
   }
 
   abstract static class FailOne implements Callable<Integer> {
@@ -180,7 +182,7 @@ final class SimulatedFailureCommands {
     @Parameters(index = "0", paramLabel = "SERVER", description = "Name of the server.")
     private String server;
 
-    @CommandLine.Mixin private Lasting lasting;
+    @CommandLine.Mixin private FailureOptions options;
 
     FailOne(Shell shell, SimulatedFailure.Kind kind) {
       this.shell = shell;
@@ -189,7 +191,7 @@ final class SimulatedFailureCommands {
 
     @Override
     public Integer call() throws Exception {
-      return lasting.begin(shell, kind, List.of(server), disk());
+      return options.injectFailure(shell, kind, List.of(server), disk());
     }
 
     Optional<String> disk() {
@@ -241,13 +243,14 @@ final class SimulatedFailureCommands {
     @Parameters(arity = "2", paramLabel = "SERVER", description = "Names of the two servers.")
     private List<String> servers;
 
-    @CommandLine.Mixin private Lasting lasting;
+    @CommandLine.Mixin private FailureOptions options;
 
     @Override
     public Integer call() throws Exception {
       if (servers.size() != 2 || servers.getFirst().equals(servers.getLast()))
-        throw notTwo(servers);
-      return lasting.begin(shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
+        throw twoServersRequiredError(servers);
+      return options.injectFailure(
+          shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
     }
   }
 
@@ -258,8 +261,8 @@ final class SimulatedFailureCommands {
   static final class ListFailures extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      shell.localGroup().read();
-      return Simulated.answer(shell);
+      shell.localGroup().readGroupFile();
+      return ActiveFailures.print(shell);
     }
   }
 
@@ -270,9 +273,9 @@ final class SimulatedFailureCommands {
   static final class End extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      shell.localGroup().read();
+      shell.localGroup().readGroupFile();
       shell.localGroup().endSimulatedFailures();
-      return Simulated.answer(shell);
+      return ActiveFailures.print(shell);
     }
   }
 }

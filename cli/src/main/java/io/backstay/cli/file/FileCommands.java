@@ -5,18 +5,18 @@ import io.backstay.cli.command.ArchiveOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.point.PointOptions;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.file.Extraction.Copied;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
 import io.backstay.client.file.FileClient;
-import io.backstay.client.point.FoundPoint;
-import io.backstay.device.LinuxDevices;
+import io.backstay.client.file.FileExtractor.CopyResult;
+import io.backstay.client.point.LocatedPoint;
+import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
-import io.backstay.host.group.MachineFiles;
-import io.backstay.model.RefusedException;
+import io.backstay.host.group.HostFiles;
+import io.backstay.model.BackstayException;
 import io.backstay.policy.ChosenPoint;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,11 +43,11 @@ public final class FileCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new FileCommands())
-        .addSubcommand(new ListFiles().in(shell))
-        .addSubcommand(new Get().in(shell));
+        .addSubcommand(new ListFiles().withShell(shell))
+        .addSubcommand(new Get().withShell(shell));
   }
 
-  static final class Place {
+  static final class SourceOptions {
     @Parameters(index = "0", paramLabel = "NAME", description = "Name of the volume.")
     private String volume;
 
@@ -63,7 +63,8 @@ public final class FileCommands {
 
     @Mixin private ArchiveOption archive;
 
-    FoundPoint find(Shell shell) throws RefusedException, IOException, InterruptedException {
+    LocatedPoint findPoint(Shell shell)
+        throws BackstayException, IOException, InterruptedException {
       return point.find(shell, volume, shell.localGroup().prepareReading(volume, archive.name()));
     }
   }
@@ -81,7 +82,7 @@ public final class FileCommands {
         "  backstay file list vol0 /home/anna --at '2026-11-21 08:00'"
       })
   static final class ListFiles extends ShellCommand {
-    @Mixin private Place place;
+    @Mixin private SourceOptions source;
 
     @Parameters(
         index = "1",
@@ -95,7 +96,7 @@ public final class FileCommands {
      * @param partition the partition that contains the path; absent if the user must first choose
      *     one
      */
-    record Listed(
+    record Result(
         String volume,
         long gid,
         Instant time,
@@ -106,13 +107,13 @@ public final class FileCommands {
 
     @Override
     public Integer call() throws Exception {
-      String wanted = GuestPaths.normal(path);
-      FoundPoint point = place.find(shell);
+      String wanted = GuestPaths.normalize(path);
+      LocatedPoint point = source.findPoint(shell);
       FileClient.Listing found =
-          shell.client().files().list(point, place.partition, path, ENTRIES_MAX);
-      Listed listed =
-          new Listed(
-              place.volume,
+          shell.client().files().list(point, source.partition, path, ENTRIES_MAX);
+      Result result =
+          new Result(
+              source.volume,
               point.gid(),
               point.chosen().point().time(),
               found.partitions(),
@@ -121,28 +122,29 @@ public final class FileCommands {
               found.entries());
       shell
           .output()
-          .object(listed, () -> found.partition().isEmpty() ? partitions(listed) : entries(listed));
+          .printObject(
+              result, () -> found.partition().isEmpty() ? partitions(result) : entries(result));
       return 0;
     }
 
-    private static String partitions(Listed listed) {
+    private static String partitions(Result result) {
       Table table = new Table("partition", "size", "content", "label");
-      for (Partition one : listed.partitions())
-        table.row(
+      for (Partition one : result.partitions())
+        table.addRow(
             one.name(),
-            Quantity.bytes(one.sizeBytes()),
+            UnitFormat.bytes(one.sizeBytes()),
             one.type().orElse(null),
             one.label().orElse(null));
       return table.toString();
     }
 
-    private static String entries(Listed listed) {
-      if (listed.entries().isEmpty()) return "an empty directory";
+    private static String entries(Result result) {
+      if (result.entries().isEmpty()) return "an empty directory";
       Table table = new Table("modified", "size", "name");
-      for (FileEntry entry : listed.entries())
-        table.row(
-            entry.modified().map(Quantity::time).orElse(null),
-            entry.kind() == FileEntry.Kind.FILE ? Quantity.bytes(entry.sizeBytes()) : "",
+      for (FileEntry entry : result.entries())
+        table.addRow(
+            entry.modified().map(UnitFormat::time).orElse(null),
+            entry.kind() == FileEntry.Kind.FILE ? UnitFormat.bytes(entry.sizeBytes()) : "",
             switch (entry.kind()) {
               case FILE -> entry.name();
               case DIRECTORY -> entry.name() + "/";
@@ -162,7 +164,7 @@ public final class FileCommands {
         "  backstay file get vol0 /home/anna --at '2026-11-21 08:00' --to ."
       })
   static final class Get extends ShellCommand {
-    @Mixin private Place place;
+    @Mixin private SourceOptions source;
 
     @Parameters(index = "1", paramLabel = "PATH", description = "File or directory in the volume.")
     private String path;
@@ -178,7 +180,7 @@ public final class FileCommands {
      * @param partition "0" if the disk has no partitions
      * @param problem describes any data that is missing or incomplete
      */
-    record Got(
+    record Result(
         String volume,
         long gid,
         Instant time,
@@ -191,48 +193,49 @@ public final class FileCommands {
 
     @Override
     public Integer call() throws Exception {
-      String wanted = GuestPaths.normal(path);
+      String wanted = GuestPaths.normalize(path);
       Path directory = to.toAbsolutePath().normalize();
       // The directory itself may contain Backstay's directories; only the copy must be outside
       // them.
       String copy =
           directory
               + "/"
-              + (wanted.isEmpty() ? place.volume : wanted.substring(wanted.lastIndexOf('/') + 1));
-      MachineFiles.requireUnused(copy, new LinuxDevices(shell.time()));
-      FoundPoint point = place.find(shell);
-      FileClient.Got found = shell.client().files().get(point, place.partition, path, directory);
+              + (wanted.isEmpty() ? source.volume : wanted.substring(wanted.lastIndexOf('/') + 1));
+      HostFiles.requireUnused(copy, new LinuxDeviceProvider(shell.env()));
+      LocatedPoint point = source.findPoint(shell);
+      FileClient.ExtractResult found =
+          shell.client().files().extract(point, source.partition, path, directory);
       if (found.repaired())
         shell
             .output()
-            .say(
+            .printMessage(
                 "warning: the file system is damaged and had to be repaired before it"
                     + " could be read; check the copied files");
-      Copied copied = found.copied();
-      Got got =
-          new Got(
-              place.volume,
+      CopyResult copyResult = found.copied();
+      Result result =
+          new Result(
+              source.volume,
               point.gid(),
               point.chosen().point().time(),
               found.partition(),
               "/" + wanted,
-              copied.to().toString(),
-              copied.files(),
-              copied.bytes(),
-              copied.problem());
-      shell.output().object(got, () -> text(got, point.chosen()));
-      return got.problem().isPresent() ? Failure.EXIT_PARTIAL : 0;
+              copyResult.to().toString(),
+              copyResult.files(),
+              copyResult.bytes(),
+              copyResult.problem());
+      shell.output().printObject(result, () -> text(result, point.chosen()));
+      return result.problem().isPresent() ? CommandError.EXIT_PARTIAL : 0;
     }
 
-    private static String text(Got got, ChosenPoint point) {
+    private static String text(Result result, ChosenPoint point) {
       return "%s: %d file%s, %s, from %s%s"
           .formatted(
-              got.to(),
-              got.files(),
-              got.files() == 1 ? "" : "s",
-              Quantity.bytes(got.bytes()),
-              Quantity.times(point.words()),
-              got.problem().map("%nThe copy is incomplete: %s"::formatted).orElse(""));
+              result.to(),
+              result.files(),
+              result.files() == 1 ? "" : "s",
+              UnitFormat.bytes(result.bytes()),
+              UnitFormat.localizeTimes(point.description()),
+              result.problem().map("%nThe copy is incomplete: %s"::formatted).orElse(""));
     }
   }
 }

@@ -1,14 +1,14 @@
 package io.backstay.cli.group;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.server.UsedDisks;
-import io.backstay.host.attach.LocalAttachments;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.server.DisksInUse;
+import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.supervisor.Group;
-import io.backstay.model.RefusalCode;
+import io.backstay.host.supervisor.GroupController;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,46 +41,52 @@ public final class DownCommand extends ShellCommand {
       description = "For systemd: if the group is not running, only disconnect its devices.")
   private boolean ifStopped;
 
-  record Stopped(String directory, List<String> stillRunning) {}
+  record Result(String directory, List<String> stillRunning) {}
 
   @Override
   public Integer call() throws Exception {
-    GroupFile file = shell.localGroup().read();
+    GroupFile file = shell.localGroup().readGroupFile();
     Output output = shell.output();
-    Group group = shell.localGroup().processes();
+    GroupController group = shell.localGroup().controller();
     if (ifStopped) {
       // No server will come back, so unmounting would wait for a day.
-      if (!group.lives(file) && shell.attachments().isShuttingDown())
+      if (!group.isRunning(file) && shell.attachments().isShuttingDown())
         shell.attachments().disconnectAll();
       return 0;
     }
     if (!yes)
-      new Confirmation(shell)
-          .disconnect(usedDisks(group, file), "stop the group in " + shell.layout().directory());
-    LocalAttachments attachments = shell.attachments();
+      new ConfirmationPrompt(shell)
+          .confirmDisconnect(
+              usedDisks(group, file), "stop the group in " + shell.layout().directory());
+    AttachmentRegistry attachments = shell.attachments();
     boolean isShutdown = attachments.isShuttingDown();
     if (isShutdown) attachments.unmountAll(UNMOUNT_TIMEOUT);
-    List<String> left = group.down(shell::note);
+    List<String> left = group.down(shell::printProgress);
     if (isShutdown) attachments.disconnectAll();
     String directory = shell.layout().directory().toString();
-    output.object(new Stopped(directory, left), () -> left.isEmpty() ? "down: " + directory : "");
+    output.printObject(
+        new Result(directory, left), () -> left.isEmpty() ? "down: " + directory : "");
     if (left.isEmpty()) return 0;
-    output.error(
-        new Failure(
-            RefusalCode.WRONG_STATE.word(),
-            Failure.EXIT_PARTIAL,
+    output.printError(
+        new CommandError(
+            ErrorCode.WRONG_STATE.externalName(),
+            CommandError.EXIT_PARTIAL,
             "not everything stopped",
             "stop the group in " + directory,
             "still running: " + String.join(", ", left),
             "see their logs in " + directory + "/logs, and run the command again"));
-    return Failure.EXIT_PARTIAL;
+    return CommandError.EXIT_PARTIAL;
   }
 
   /** A server that is not running has no clients. */
-  private UsedDisks usedDisks(Group group, GroupFile file)
+  private DisksInUse usedDisks(GroupController group, GroupFile file)
       throws IOException, InterruptedException {
     List<ServerRecord> running =
-        file.servers().stream().filter(one -> group.process(one.name()).isPresent()).toList();
-    return shell.localGroup().client(file).servers().usedDisks(running, UsedDisks.Outage.STOP);
+        file.servers().stream().filter(one -> group.findProcess(one.name()).isPresent()).toList();
+    return shell
+        .localGroup()
+        .client(file)
+        .servers()
+        .disksInUse(running, DisksInUse.OutageKind.STOP);
   }
 }

@@ -19,7 +19,7 @@ public final class GroupCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new GroupCommands())
-        .addSubcommand(new LogCommand().in(shell))
+        .addSubcommand(new LogCommand().withShell(shell))
         .addSubcommand(OperatorCommands.of(shell))
         .addSubcommand(TokenCommands.of(shell));
   }

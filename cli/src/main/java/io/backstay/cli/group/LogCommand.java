@@ -1,13 +1,13 @@
 package io.backstay.cli.group;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.MissingAnswers;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.connection.Partial;
-import io.backstay.host.group.CommandLog;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.host.group.FileAuditLog;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.GivenCommand;
+import io.backstay.model.AuditEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -35,29 +35,30 @@ public final class LogCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    if (last < 1 || last > CommandLog.SHOWN_MAX)
+    if (last < 1 || last > FileAuditLog.SHOWN_MAX)
       throw new IllegalArgumentException(
-          "--last %d: expected a number from 1 to %d".formatted(last, CommandLog.SHOWN_MAX));
-    GroupFile group = shell.localGroup().read();
-    List<GivenCommand> all = new ArrayList<>(new CommandLog(shell.layout()).newest(last));
-    Partial<List<GivenCommand>> others =
+          "--last %d: expected a number from 1 to %d".formatted(last, FileAuditLog.SHOWN_MAX));
+    GroupFile group = shell.localGroup().readGroupFile();
+    List<AuditEntry> all = new ArrayList<>(new FileAuditLog(shell.layout()).newest(last));
+    PartialResult<List<AuditEntry>> others =
         group.hosts().isPresent()
-            ? shell.localGroup().client(group).servers().commandsElsewhere(group.node(), last)
-            : new Partial<>(List.of(), Map.of());
+            ? shell.localGroup().client(group).servers().remoteAuditEntries(group.host(), last)
+            : new PartialResult<>(List.of(), Map.of());
     all.addAll(others.value());
     // With several catalog nodes, a command is logged on each of their hosts.
     Set<List<Object>> seen = new HashSet<>();
     all.removeIf(one -> !seen.add(List.of(one.at(), one.user(), one.command())));
-    all.sort(Comparator.comparing(GivenCommand::at));
-    List<GivenCommand> newest = all.subList(Math.max(0, all.size() - last), all.size());
-    shell.output().list(newest, () -> text(newest));
-    return MissingAnswers.end(shell.output(), others, "show the commands of all hosts");
+    all.sort(Comparator.comparing(AuditEntry::at));
+    List<AuditEntry> newest = all.subList(Math.max(0, all.size() - last), all.size());
+    shell.output().printList(newest, () -> text(newest));
+    return PartialResultWarning.report(shell.output(), others, "show the commands of all hosts");
   }
 
-  static String text(List<GivenCommand> commands) {
+  static String text(List<AuditEntry> commands) {
     Table table = new Table("time", "user", "host", "result", "command");
-    for (GivenCommand one : commands)
-      table.row(Quantity.time(one.at()), one.user(), one.host(), result(one.exit()), one.command());
+    for (AuditEntry one : commands)
+      table.addRow(
+          UnitFormat.time(one.at()), one.user(), one.host(), result(one.exit()), one.command());
     return commands.isEmpty() ? "no changes have been made yet" : table.toString();
   }
 

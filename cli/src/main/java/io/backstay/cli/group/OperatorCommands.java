@@ -2,24 +2,24 @@ package io.backstay.cli.group;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.cli.terminal.Table;
+import io.backstay.device.AtomicFiles;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.SmallFile;
-import io.backstay.host.group.CatalogCopies;
+import io.backstay.host.group.CatalogCopyFinder;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Hosts;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Member;
-import io.backstay.host.group.OperatorFiles;
-import io.backstay.host.group.Operators;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.host.group.OperatorStore;
+import io.backstay.host.group.ProcessSpec;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OperatorList;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import java.io.IOException;
@@ -46,44 +46,44 @@ public final class OperatorCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new OperatorCommands())
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Remove().in(shell));
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell));
   }
 
   /**
    * @param directory the directory to copy to the operator's host
    */
-  record Added(String operator, String directory) {}
+  record AddResult(String operator, String directory) {}
 
-  record Removed(String operator) {}
+  record RemoveResult(String operator) {}
 
   /**
    * @param keys SHA-256 of the public keys for connections and for signatures
    */
-  record Listed(String operator, List<String> keys) {}
+  record OperatorInfo(String operator, List<String> keys) {}
 
   /** Refuses unless this is the first host, which holds the CA and the operator list. */
-  private static GroupFile ofFirstHost(Shell shell, String attempted)
-      throws RefusedException, IOException {
+  private static GroupFile requireFirstHost(Shell shell, String attempted)
+      throws BackstayException, IOException {
     GroupFile group = shell.group();
-    if (group.isOfFirstHost()) return group;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "this command must be run on the catalog's host")
+    if (group.isFirstHost()) return group;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "this command must be run on the catalog's host")
             .attempted(attempted)
             .next(
                 "run it there, for example: ssh %s backstay group operator list"
-                    .formatted(group.catalog().host())));
+                    .formatted(group.firstCatalogNode().addressHost())));
   }
 
   /** Sends the updated list to all servers. Unreachable servers get it within an hour. */
   private static int change(Shell shell, GroupFile group, OperatorList next, Runnable print)
-      throws IOException, InterruptedException, RefusedException {
-    Signed signed = new Operators(shell.layout()).write(next);
+      throws IOException, InterruptedException, BackstayException {
+    SignedContent signed = new OperatorStore(shell.layout()).write(next);
     Map<String, String> missing =
         shell.localGroup().client(group).servers().announceOperators(signed);
     print.run();
-    return MissingAnswers.end(shell.output(), missing, "notify all servers immediately");
+    return PartialResultWarning.report(shell.output(), missing, "notify all servers immediately");
   }
 
   @Command(
@@ -108,35 +108,40 @@ public final class OperatorCommands {
 
     @Override
     public Integer call() throws Exception {
-      Names.requireNew("operator", name);
+      Names.requireValidNew("operator", name);
       String attempted = "add operator " + name;
-      GroupFile group = ofFirstHost(shell, attempted);
-      if (name.equals(OperatorFiles.NAME) || name.equals(Member.TEMPORAL))
+      GroupFile group = requireFirstHost(shell, attempted);
+      if (name.equals(OperatorCredentials.NAME) || name.equals(ProcessSpec.TEMPORAL))
         throw new IllegalArgumentException(
             "the name '%s' is reserved for this host".formatted(name));
       if (Files.exists(to))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.NOT_EMPTY, "the directory exists")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory exists")
                 .attempted(attempted)
                 .found(to.toString())
                 .next("choose a path that does not exist"));
-      OperatorFiles files = write(group);
+      OperatorCredentials files = write(group);
       OperatorList next =
-          new Operators(shell.layout()).list(group.group()).with(name, Operators.keys(files));
-      Added added = new Added(name, to.toAbsolutePath().normalize().toString());
+          new OperatorStore(shell.layout())
+              .list(group.group())
+              .withOperator(name, OperatorStore.keys(files));
+      AddResult addResult = new AddResult(name, to.toAbsolutePath().normalize().toString());
       return change(
           shell,
           group,
           next,
-          () -> shell.output().object(added, () -> text(added, group.hosts().isPresent())));
+          () ->
+              shell
+                  .output()
+                  .printObject(addResult, () -> text(addResult, group.hosts().isPresent())));
     }
 
-    private static String text(Added added, boolean isReached) {
+    private static String text(AddResult addResult, boolean isReached) {
       return "%s is now an operator. Move %s to %1$s's host, then run: backstay --dir %s status%s"
           .formatted(
-              added.operator(),
-              added.directory(),
-              Path.of(added.directory()).getFileName(),
+              addResult.operator(),
+              addResult.directory(),
+              Path.of(addResult.directory()).getFileName(),
               isReached
                   ? ""
                   : "%nother hosts cannot reach this group yet: see --address in 'backstay up --help'"
@@ -144,36 +149,38 @@ public final class OperatorCommands {
     }
 
     /** Writes the operator's files: a group directory without servers. */
-    private OperatorFiles write(GroupFile group) throws IOException, RefusedException {
-      Layout here = shell.layout();
-      Layout theirs = new Layout(to);
-      theirs.make();
-      for (Path directory : List.of(theirs.operator(), theirs.authority()))
+    private OperatorCredentials write(GroupFile group) throws IOException, BackstayException {
+      GroupLayout here = shell.layout();
+      GroupLayout theirs = new GroupLayout(to);
+      theirs.createDirectories();
+      for (Path directory : List.of(theirs.operatorDirectory(), theirs.caDirectory()))
         Files.createDirectories(directory);
       CertificateAuthority authority =
-          CertificateAuthority.open(here.authority(), group.group(), shell.time());
-      OperatorFiles files = OperatorFiles.of(theirs);
-      CertificateFiles tls = authority.issue(name, Role.OPERATOR, theirs.operator());
+          CertificateAuthority.open(here.caDirectory(), group.group(), shell.env());
+      OperatorCredentials files = OperatorCredentials.of(theirs);
+      CertificateFiles tls = authority.issue(name, Role.OPERATOR, theirs.operatorDirectory());
       Files.move(tls.certificate(), files.certificate());
       Files.move(tls.key(), files.key());
-      CertificateFiles signing = authority.issueSigning(name, Role.OPERATOR, theirs.operator());
+      CertificateFiles signing =
+          authority.issueSigning(name, Role.OPERATOR, theirs.operatorDirectory());
       Files.move(signing.certificate(), files.signing().certificate());
       Files.move(signing.key(), files.signing().key());
-      Files.copy(here.authority().resolve("ca.crt"), files.ca());
-      if (Files.exists(here.clusterAuthority()))
-        SmallFile.replace(theirs.clusterAuthority(), Files.readAllBytes(here.clusterAuthority()));
-      GroupFile.joined(
+      Files.copy(here.caDirectory().resolve("ca.crt"), files.ca());
+      if (Files.exists(here.clusterCaFile()))
+        AtomicFiles.replace(theirs.clusterCaFile(), Files.readAllBytes(here.clusterCaFile()));
+      GroupFile.forJoiningHost(
               group.group(),
               name,
-              shell.time().now(),
-              group.temporal().elsewhere(),
+              shell.env().now(),
+              group.temporal().forRemoteHost(),
               group.test(),
-              Hosts.joined(name, Hosts.EVERYWHERE, group.catalog()))
+              HostNetworkConfig.forJoiningHost(
+                  name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstCatalogNode()))
           .write(theirs);
       // The copy names all nodes of the catalog, in case the first host is down (rule C3).
-      for (CatalogCopies.Found newest :
-          new CatalogCopies(here, group.group()).newest().stream().toList())
-        newest.copy().store(FileDirectory.at(theirs.operator()));
+      for (CatalogCopyFinder.StoredCopy newest :
+          new CatalogCopyFinder(here, group.group()).newest().stream().toList())
+        newest.copy().store(FileDirectory.openOrCreate(theirs.operatorDirectory()));
       return files;
     }
   }
@@ -187,20 +194,20 @@ public final class OperatorCommands {
   static final class ListAll extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = ofFirstHost(shell, "list the operators");
-      List<Listed> all =
-          new Operators(shell.layout())
+      GroupFile group = requireFirstHost(shell, "list the operators");
+      List<OperatorInfo> all =
+          new OperatorStore(shell.layout())
               .list(group.group()).operators().entrySet().stream()
-                  .map(one -> new Listed(one.getKey(), one.getValue()))
+                  .map(one -> new OperatorInfo(one.getKey(), one.getValue()))
                   .toList();
-      shell.output().list(all, () -> text(all));
+      shell.output().printList(all, () -> text(all));
       return 0;
     }
 
-    private static String text(List<Listed> all) {
+    private static String text(List<OperatorInfo> all) {
       Table table = new Table("operator", "key for connections", "key for signatures");
-      for (Listed one : all)
-        table.row(
+      for (OperatorInfo one : all)
+        table.addRow(
             one.operator(),
             one.keys().getFirst().substring(0, 16),
             one.keys().getLast().substring(0, 16));
@@ -224,24 +231,24 @@ public final class OperatorCommands {
     @Override
     public Integer call() throws Exception {
       String attempted = "remove operator " + name;
-      GroupFile group = ofFirstHost(shell, attempted);
-      OperatorList list = new Operators(shell.layout()).list(group.group());
-      if (name.equals(OperatorFiles.NAME) || !list.has(name))
-        throw new RefusedException(
-            Refusal.of(
-                    name.equals(OperatorFiles.NAME)
-                        ? RefusalCode.WRONG_STATE
-                        : RefusalCode.NOT_FOUND,
-                    name.equals(OperatorFiles.NAME)
+      GroupFile group = requireFirstHost(shell, attempted);
+      OperatorList list = new OperatorStore(shell.layout()).list(group.group());
+      if (name.equals(OperatorCredentials.NAME) || !list.contains(name))
+        throw new BackstayException(
+            ErrorInfo.of(
+                    name.equals(OperatorCredentials.NAME)
+                        ? ErrorCode.WRONG_STATE
+                        : ErrorCode.NOT_FOUND,
+                    name.equals(OperatorCredentials.NAME)
                         ? "this host's own operator cannot be removed"
                         : "there is no operator '%s'".formatted(name))
                 .attempted(attempted)
                 .next("backstay group operator list"));
-      Removed removed = new Removed(name);
+      RemoveResult removed = new RemoveResult(name);
       return change(
           shell,
           group,
-          list.without(name),
+          list.withoutOperator(name),
           () -> print(removed, _ -> "%s is no longer an operator".formatted(removed.operator())));
     }
   }

@@ -6,9 +6,9 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Hosts;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.model.Role;
 import java.util.EnumMap;
 import java.util.List;
@@ -85,7 +85,7 @@ public final class UpCommand extends ShellCommand {
       paramLabel = "IP",
       description =
           "With --address: the IP address that the servers listen on. Default: all" + " addresses.")
-  private String listen = Hosts.EVERYWHERE;
+  private String listen = HostNetworkConfig.WILDCARD_ADDRESS;
 
   @Mixin private ConsoleAddressOptions console;
   @Mixin private PoolOptions pool;
@@ -120,19 +120,19 @@ public final class UpCommand extends ShellCommand {
       hidden = true,
       paramLabel = "PID",
       description = "Stop the group when the specified process exits.")
-  private Long onlyWhile;
+  private Long ownerPid;
 
   @Override
   public Integer call() throws Exception {
-    Layout layout = shell.layout();
+    GroupLayout layout = shell.layout();
 
-    long begun = shell.time().nanos();
+    long startedAt = shell.env().nanoTime();
 
     GroupOptions options =
         new GroupOptions(
             Optional.ofNullable(temporal),
             Optional.ofNullable(namespace),
-            Optional.ofNullable(onlyWhile),
+            Optional.ofNullable(ownerPid),
             servers(),
             labels,
             test,
@@ -140,13 +140,13 @@ public final class UpCommand extends ShellCommand {
             listen,
             console.options(),
             pool.options());
-    GroupFile file = shell.localGroup().up(options, replaced, shell::note);
+    GroupFile file = shell.localGroup().up(options, replaced, shell::printProgress);
     shell.attachments().registerForShutdown();
     StatusReport report = shell.localGroup().client(file).status().report();
-    double seconds = (shell.time().nanos() - begun) / 1e9;
-    List<String> outdated = RestartServerCommand.outdatedHere(report, file);
+    double seconds = (shell.env().nanoTime() - startedAt) / 1e9;
+    List<String> outdated = RestartServerCommand.outdatedLocalServers(report, file);
     if (!outdated.isEmpty())
-      shell.note(
+      shell.printProgress(
           "still running a different version: %s; to restart these servers one at a time: backstay server restart"
               .formatted(String.join(", ", outdated)));
     print(
@@ -164,8 +164,8 @@ public final class UpCommand extends ShellCommand {
 
   private static String administration(GroupFile group, StatusReport report) {
     StatusReport.Temporal temporal = report.temporal();
-    if (!group.isOfFirstHost())
-      return "the group is administered from host " + group.catalog().host();
+    if (!group.isFirstHost())
+      return "the group is administered from host " + group.firstCatalogNode().addressHost();
     return temporal.uiUrl().isEmpty()
         ? "Temporal: %s (namespace %s)".formatted(temporal.address(), temporal.namespace())
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
@@ -173,7 +173,7 @@ public final class UpCommand extends ShellCommand {
 
   private static String console(GroupFile group, StatusReport report) {
     return group.consoles().keySet().stream()
-        .filter(gateway -> !report.notUp().containsKey(gateway))
+        .filter(gateway -> !report.unreachableProcesses().containsKey(gateway))
         .map(group.consoles()::get)
         .findFirst()
         .map(web -> "%nconsole: %s (to sign in: backstay console)".formatted(web.origin()))

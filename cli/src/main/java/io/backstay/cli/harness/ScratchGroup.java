@@ -3,17 +3,17 @@ package io.backstay.cli.harness;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.Shell;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.group.CrashLog;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.supervisor.ProcessIdentity;
+import io.backstay.host.supervisor.ProcessRegistry;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.host.supervisor.Processes;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,33 +36,33 @@ import java.util.stream.Stream;
  */
 public class ScratchGroup {
   /** Interval for polling the servers. */
-  public static final Duration ASK_EVERY = Duration.ofMillis(200);
+  public static final Duration QUERY_INTERVAL = Duration.ofMillis(200);
 
-  private static final Duration LOOK_EVERY = Duration.ofMillis(50);
-  private static final Duration FOUND_WITHIN = Duration.ofMinutes(2);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(2);
 
   /** Low-disk-space findings. Other programs can trigger these too. */
-  private static final List<String> OF_THE_DISK =
-      List.of(Problem.Kind.DISK_FULL.word(), Problem.Kind.DISK_FILLING.word());
+  private static final List<String> DISK_SPACE_FINDINGS =
+      List.of(Problem.Kind.DISK_FULL.externalName(), Problem.Kind.DISK_FILLING.externalName());
 
   private final CommandRunner commands;
   private final Map<String, String> environment;
-  private final Layout layout;
-  private final Time time;
+  private final GroupLayout layout;
+  private final Env env;
 
   /**
    * @param environment environment variables for the commands
    */
   public ScratchGroup(
-      CommandRunner commands, Map<String, String> environment, Path directory, Time time) {
+      CommandRunner commands, Map<String, String> environment, Path directory, Env env) {
     this.commands = commands;
     this.environment = new HashMap<>(environment);
     this.environment.put("BACKSTAY_DIR", directory.toString());
-    this.layout = new Layout(directory);
-    this.time = time;
+    this.layout = new GroupLayout(directory);
+    this.env = env;
   }
 
-  public Layout layout() {
+  public GroupLayout layout() {
     return layout;
   }
 
@@ -70,14 +70,14 @@ public class ScratchGroup {
     return layout.directory();
   }
 
-  public Time time() {
-    return time;
+  public Env env() {
+    return env;
   }
 
   /** Another host on this machine. Its directory is this one's, with the host's name appended. */
-  ScratchGroup beside(String host) {
+  ScratchGroup siblingHost(String host) {
     Path other = directory().resolveSibling(directory().getFileName() + "-" + host);
-    return new ScratchGroup(commands, environment, other, time);
+    return new ScratchGroup(commands, environment, other, env);
   }
 
   /**
@@ -85,9 +85,9 @@ public class ScratchGroup {
    *
    * @param more additional options for {@code up}
    */
-  public JsonNode up(String... more) throws RefusedException {
+  public JsonNode up(String... more) throws BackstayException {
     String pid = Long.toString(ProcessHandle.current().pid());
-    return succeed(
+    return runChecked(
         Stream.concat(Stream.of("up", "--while", pid), withoutGateway(more).stream())
             .toArray(String[]::new));
   }
@@ -100,13 +100,13 @@ public class ScratchGroup {
   }
 
   /** Runs a command line to completion, as in a shell without a terminal. */
-  public Answer run(String... line) {
+  public CliResult run(String... line) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     Shell shell =
-        new Shell(InputStream.nullInputStream(), printer(out), printer(err), environment, time);
+        new Shell(InputStream.nullInputStream(), printer(out), printer(err), environment, env);
     int exit = commands.run(shell, line);
-    return new Answer(
+    return new CliResult(
         String.join(" ", line),
         exit,
         out.toString(StandardCharsets.UTF_8),
@@ -118,24 +118,24 @@ public class ScratchGroup {
   }
 
   /** Runs a command line with JSON output. */
-  public Answer ask(String... line) {
+  public CliResult runJson(String... line) {
     return run(Stream.concat(Stream.of("-o", "json"), Stream.of(line)).toArray(String[]::new));
   }
 
   /**
    * Runs a command line and returns its JSON.
    *
-   * @throws RefusedException if its exit code is not 0
+   * @throws BackstayException if its exit code is not 0
    */
-  public JsonNode succeed(String... line) throws RefusedException {
-    Answer answer = ask(line);
-    if (answer.exit() != 0) throw answer.refused();
-    return answer.json();
+  public JsonNode runChecked(String... line) throws BackstayException {
+    CliResult result = runJson(line);
+    if (result.exitCode() != 0) throw result.toException();
+    return result.json();
   }
 
   /** Finds a process by name (a server, "temporal" or "supervisor"); queries no server. */
-  public Optional<ProcessIdentity> process(String server) {
-    return new Processes(layout, ProcessTable.ofThisMachine()).find(server);
+  public Optional<ProcessIdentity> findProcess(String server) {
+    return new ProcessRegistry(layout, ProcessTable.ofThisHost()).find(server);
   }
 
   /**
@@ -145,13 +145,13 @@ public class ScratchGroup {
    * @return the dead process
    */
   public ProcessIdentity kill(String server) throws InterruptedException {
-    return kill(server, process(server).orElseThrow());
+    return kill(server, findProcess(server).orElseThrow());
   }
 
   private ProcessIdentity kill(String server, ProcessIdentity process) throws InterruptedException {
-    new CrashLog(layout).forget(server);
+    new CrashLog(layout).clear(server);
     ProcessHandle.of(process.pid()).ifPresent(ProcessHandle::destroyForcibly);
-    while (ProcessTable.ofThisMachine().alive(process)) time.sleep(LOOK_EVERY);
+    while (ProcessTable.ofThisHost().isAlive(process)) env.sleep(POLL_INTERVAL);
     return process;
   }
 
@@ -170,7 +170,7 @@ public class ScratchGroup {
 
   /** Like {@link #kill}, for a server that may have exited because its files were removed. */
   public void killIfRunning(String server) throws InterruptedException {
-    Optional<ProcessIdentity> process = process(server);
+    Optional<ProcessIdentity> process = findProcess(server);
     if (process.isPresent()) kill(server, process.get());
   }
 
@@ -181,46 +181,47 @@ public class ScratchGroup {
    * @param isExpected a predicate on the kinds of findings reported
    */
   public void awaitFindings(String expected, Predicate<List<String>> isExpected)
-      throws InterruptedException, RefusedException {
+      throws InterruptedException, BackstayException {
     await("'backstay doctor' to report " + expected, this::findings, isExpected);
   }
 
   /** Reads some state of the group. */
   public interface Query<T> {
-    T get() throws RefusedException;
+    T get() throws BackstayException;
   }
 
   /**
    * Polls until the query returns an expected value.
    *
-   * @throws RefusedException after two minutes, with the last value
+   * @throws BackstayException after two minutes, with the last value
    */
   public <T> void await(String description, Query<T> query, Predicate<T> isExpected)
-      throws InterruptedException, RefusedException {
-    long until = time.nanos() + FOUND_WITHIN.toNanos();
+      throws InterruptedException, BackstayException {
+    long until = env.nanoTime() + AWAIT_TIMEOUT.toNanos();
     for (T found = query.get(); !isExpected.test(found); found = query.get()) {
-      if (time.nanos() > until)
-        throw new RefusedException(
-            Refusal.of(
-                    RefusalCode.VERIFICATION_FAILED, "the group did not reach the expected state")
+      if (env.nanoTime() > until)
+        throw new BackstayException(
+            ErrorInfo.of(
+                    ErrorCode.VERIFICATION_FAILED, "the group did not reach the expected state")
                 .attempted("wait for %s in %s".formatted(description, directory()))
                 .found(found.toString())
                 .next("report this as a bug"));
-      time.sleep(ASK_EVERY);
+      env.sleep(QUERY_INTERVAL);
     }
   }
 
-  private List<String> findings() throws RefusedException {
-    Answer answer = ask("doctor");
-    if (answer.exit() != 0 && answer.exit() != Failure.EXIT_FINDINGS) throw answer.refused();
+  private List<String> findings() throws BackstayException {
+    CliResult result = runJson("doctor");
+    if (result.exitCode() != 0 && result.exitCode() != CommandError.EXIT_FINDINGS)
+      throw result.toException();
     List<String> kinds = new ArrayList<>();
-    for (JsonNode finding : answer.json().path("findings"))
+    for (JsonNode finding : result.json().path("findings"))
       kinds.add(finding.path("kind").asText());
-    kinds.removeAll(OF_THE_DISK);
+    kinds.removeAll(DISK_SPACE_FINDINGS);
     return kinds;
   }
 
-  public void awaitHealthy() throws InterruptedException, RefusedException {
+  public void awaitHealthy() throws InterruptedException, BackstayException {
     awaitFindings("a healthy group", List::isEmpty);
   }
 }

@@ -1,11 +1,11 @@
 package io.backstay.cli.harness;
 
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Setup;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
+import io.backstay.worker.TemporalClientConfig;
 import io.grpc.Server;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.temporal.internal.testservice.GRPCServerHelper;
@@ -29,18 +29,18 @@ public final class TemporalTestServer implements Closeable {
   }
 
   /** Creates the files of a new group that uses a test server, and starts only that server. */
-  public static TemporalTestServer createGroup(Layout layout, GroupOptions options, Time time)
-      throws IOException, RefusedException {
-    try (Setup setup = new Setup(layout, time)) {
-      return setup.makeAround(options, TemporalTestServer::start);
+  public static TemporalTestServer createGroup(GroupLayout layout, GroupOptions options, Env env)
+      throws IOException, BackstayException {
+    try (GroupSetup setup = new GroupSetup(layout, env)) {
+      return setup.createWithTemporal(options, TemporalTestServer::start);
     }
   }
 
-  private static TemporalTestServer start(String address, TemporalAccess.Member identity)
+  private static TemporalTestServer start(String address, TemporalClientConfig.TlsIdentity identity)
       throws IOException {
     TestServicesStarter services = new TestServicesStarter(REAL_TIME, 0);
     int port = Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
-    NettyServerBuilder builder = TemporalAccess.closedServer(port, identity);
+    NettyServerBuilder builder = TemporalClientConfig.mutualTlsServer(port, identity);
     GRPCServerHelper.registerServicesAndHealthChecks(services.getServices(), builder);
     return new TemporalTestServer(builder.build().start());
   }

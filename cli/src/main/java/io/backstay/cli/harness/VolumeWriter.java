@@ -1,8 +1,8 @@
 package io.backstay.cli.harness;
 
-import io.backstay.cli.harness.SteadyClient.Write;
+import io.backstay.cli.harness.ContinuousWriter.AcknowledgedWrite;
 import io.backstay.nbd.NbdClient;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,9 +24,9 @@ import java.util.random.RandomGenerator;
  * RAID 1.
  */
 public final class VolumeWriter implements AutoCloseable {
-  private static final Duration REST = Duration.ofMillis(10);
-  private static final Duration AGAIN_AFTER = Duration.ofMillis(100);
-  private static final Duration ANSWERED_WITHIN = Duration.ofMinutes(5);
+  private static final Duration WRITE_INTERVAL = Duration.ofMillis(10);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(100);
+  private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(5);
   private static final int SECTOR = 512;
   private static final int BLOCK = 4096;
   private static final int BLOCKS_MAX = 16;
@@ -34,19 +34,20 @@ public final class VolumeWriter implements AutoCloseable {
   private static final int COPY_BYTES = 1 << 20;
 
   private final int sectors;
-  private final Time time;
+  private final Env env;
   private final RandomGenerator random;
-  private final Map<String, Storage> storages = new ConcurrentSkipListMap<>();
-  private final SteadyClient<Blocks> client;
+  private final Map<String, StorageConnection> storages = new ConcurrentSkipListMap<>();
+  private final ContinuousWriter<WrittenExtent> client;
 
   /**
    * @param sizeBytes size of the volume, which must be empty
    */
-  public VolumeWriter(String volume, long sizeBytes, RandomGenerator random, Time time) {
+  public VolumeWriter(String volume, long sizeBytes, RandomGenerator random, Env env) {
     this.sectors = Math.toIntExact(sizeBytes / SECTOR);
     this.random = random;
-    this.time = time;
-    this.client = new SteadyClient<>("writes to " + volume, time, REST, this::writeSomething);
+    this.env = env;
+    this.client =
+        new ContinuousWriter<>("writes to " + volume, env, WRITE_INTERVAL, this::writeRandom);
   }
 
   /**
@@ -54,8 +55,8 @@ public final class VolumeWriter implements AutoCloseable {
    *
    * @param seed seed of the content; 0 for zeroes
    */
-  record Blocks(int sector, int sectors, long seed) {
-    boolean has(int one) {
+  record WrittenExtent(int sector, int sectors, long seed) {
+    boolean contains(int one) {
       return sector <= one && one < sector + sectors;
     }
 
@@ -74,26 +75,27 @@ public final class VolumeWriter implements AutoCloseable {
   }
 
   /** Looks up the volume's NBD URI on a storage server. It may change when the host restarts. */
-  public interface Address {
-    String find() throws IOException;
+  public interface UriResolver {
+    String resolve() throws IOException;
 
     /** Called if the server refused the export name, as it does after an in-place restore. */
-    default void refused() throws IOException, InterruptedException {}
+    default void onRefused() throws IOException, InterruptedException {}
   }
 
-  private static final class Storage {
-    private final Address address;
+  private static final class StorageConnection {
+    private final UriResolver uriResolver;
     private volatile Optional<NbdClient> connection = Optional.empty();
 
-    Storage(Address address) {
-      this.address = address;
+    StorageConnection(UriResolver uriResolver) {
+      this.uriResolver = uriResolver;
     }
 
-    NbdClient connected() throws IOException, InterruptedException {
+    NbdClient ensureConnected() throws IOException, InterruptedException {
       try {
-        if (connection.isEmpty()) connection = Optional.of(NbdClient.connect(address.find()));
+        if (connection.isEmpty())
+          connection = Optional.of(NbdClient.connect(uriResolver.resolve()));
       } catch (EOFException e) {
-        address.refused();
+        uriResolver.onRefused();
         throw e;
       }
       return connection.get();
@@ -110,7 +112,7 @@ public final class VolumeWriter implements AutoCloseable {
     }
   }
 
-  public SteadyClient<?> client() {
+  public ContinuousWriter<?> client() {
     return client;
   }
 
@@ -118,11 +120,12 @@ public final class VolumeWriter implements AutoCloseable {
    * Starts writing to this storage server. The first server to join already has the volume's
    * content; later ones receive a copy when they join.
    */
-  public void join(String storage, Address address) throws IOException, InterruptedException {
+  public void addStorage(String storage, UriResolver uriResolver)
+      throws IOException, InterruptedException {
     boolean wasWriting = client.isWriting();
     client.pause();
     boolean isFirst = storages.isEmpty() && client.count() == 0;
-    storages.put(storage, new Storage(address));
+    storages.put(storage, new StorageConnection(uriResolver));
     if (!isFirst) copyTo(storage);
     if (wasWriting) client.start();
   }
@@ -136,13 +139,13 @@ public final class VolumeWriter implements AutoCloseable {
       for (; filled < COPY_BYTES && sector < sectors; filled += SECTOR, sector++)
         System.arraycopy(content(seeds[sector], sector), 0, bytes, filled, SECTOR);
       byte[] piece = Arrays.copyOf(bytes, filled);
-      ask(storage, to -> to.write(piece, offset));
+      send(storage, to -> to.write(piece, offset));
     }
   }
 
   /** Stops using this storage server, without waiting for a write in progress. */
-  public void leave(String storage) {
-    Storage removed = storages.remove(storage);
+  public void removeStorage(String storage) {
+    StorageConnection removed = storages.remove(storage);
     if (removed != null) removed.disconnect();
   }
 
@@ -151,66 +154,71 @@ public final class VolumeWriter implements AutoCloseable {
   }
 
   private interface Request {
-    void to(NbdClient client) throws IOException;
+    void sendTo(NbdClient client) throws IOException;
   }
 
-  private void ask(String storage, Request request) throws IOException, InterruptedException {
-    long until = time.nanos() + ANSWERED_WITHIN.toNanos();
+  private void send(String storage, Request request) throws IOException, InterruptedException {
+    long until = env.nanoTime() + REQUEST_TIMEOUT.toNanos();
     while (true) {
-      Storage to = storages.get(storage);
+      StorageConnection to = storages.get(storage);
       if (to == null) return;
       try {
-        request.to(to.connected());
+        request.sendTo(to.ensureConnected());
         return;
       } catch (IOException e) {
         to.disconnect();
-        if (time.nanos() > until) throw e;
-        time.sleep(AGAIN_AFTER);
+        if (env.nanoTime() > until) throw e;
+        env.sleep(RETRY_DELAY);
       }
     }
   }
 
-  private Blocks writeSomething(int number) throws IOException, InterruptedException {
+  private WrittenExtent writeRandom(int number) throws IOException, InterruptedException {
     int kind = random.nextInt(8);
     int unit = kind == 0 ? 1 : BLOCK / SECTOR;
     int length = unit * random.nextInt(1, kind == 1 ? 4 * BLOCKS_MAX : BLOCKS_MAX + 1);
     int sector = unit * random.nextInt((sectors - length) / unit + 1);
-    Blocks blocks = new Blocks(sector, length, kind == 1 ? 0 : random.nextLong(1, Long.MAX_VALUE));
-    write(blocks);
+    WrittenExtent writtenExtent =
+        new WrittenExtent(sector, length, kind == 1 ? 0 : random.nextLong(1, Long.MAX_VALUE));
+    write(writtenExtent);
     if (number % FLUSH_EACH == 0)
-      for (String storage : storages.keySet()) ask(storage, NbdClient::flush);
-    return blocks;
+      for (String storage : storages.keySet()) send(storage, NbdClient::flush);
+    return writtenExtent;
   }
 
   /** Writes new random bytes at this offset. The client must be paused. */
   public void write(long offset, int bytes) throws IOException, InterruptedException {
     client.write(_ -> {
-      Blocks blocks =
-          new Blocks(
+      WrittenExtent writtenExtent =
+          new WrittenExtent(
               Math.toIntExact(offset / SECTOR), bytes / SECTOR, random.nextLong(1, Long.MAX_VALUE));
-      write(blocks);
-      return blocks;
+      write(writtenExtent);
+      return writtenExtent;
     });
   }
 
-  private void write(Blocks blocks) throws IOException, InterruptedException {
-    byte[] content = blocks.content();
-    long offset = (long) blocks.sector * SECTOR;
+  private void write(WrittenExtent writtenExtent) throws IOException, InterruptedException {
+    byte[] content = writtenExtent.content();
+    long offset = (long) writtenExtent.sector * SECTOR;
     for (String storage : storages.keySet())
-      ask(
+      send(
           storage,
           to -> {
-            if (blocks.seed == 0) to.trim(offset, content.length);
+            if (writtenExtent.seed == 0) to.trim(offset, content.length);
             else to.write(content, offset);
           });
   }
 
   /** The seed of each sector's content once these writes have been applied. */
-  private long[] seeds(List<Write<Blocks>> writes) {
+  private long[] seeds(List<AcknowledgedWrite<WrittenExtent>> writes) {
     long[] seeds = new long[sectors];
-    for (Write<Blocks> write : writes) {
-      Blocks blocks = write.what();
-      Arrays.fill(seeds, blocks.sector, blocks.sector + blocks.sectors, blocks.seed);
+    for (AcknowledgedWrite<WrittenExtent> write : writes) {
+      WrittenExtent writtenExtent = write.content();
+      Arrays.fill(
+          seeds,
+          writtenExtent.sector,
+          writtenExtent.sector + writtenExtent.sectors,
+          writtenExtent.seed);
     }
     return seeds;
   }
@@ -222,11 +230,11 @@ public final class VolumeWriter implements AutoCloseable {
    *
    * @return the first difference; empty if there is none
    */
-  public Optional<String> difference(Instant moment, InputStream image) throws IOException {
-    List<Write<Blocks>> writes = client.writes();
-    int answered = client.answeredBefore(moment);
-    boolean maybeOneMore = client.sentUntil(moment) > answered;
-    Blocks open = maybeOneMore ? writes.get(answered).what() : new Blocks(0, 0, 0);
+  public Optional<String> findDifference(Instant moment, InputStream image) throws IOException {
+    List<AcknowledgedWrite<WrittenExtent>> writes = client.writes();
+    int answered = client.countAcknowledgedBefore(moment);
+    boolean maybeOneMore = client.countSentUntil(moment) > answered;
+    WrittenExtent open = maybeOneMore ? writes.get(answered).content() : new WrittenExtent(0, 0, 0);
     long[] seeds = seeds(writes.subList(0, answered));
     boolean isWithout = true;
     boolean isWith = maybeOneMore;
@@ -234,7 +242,8 @@ public final class VolumeWriter implements AutoCloseable {
       byte[] found = image.readNBytes(SECTOR);
       boolean isAsBefore = Arrays.equals(found, content(seeds[sector], sector));
       isWithout &= isAsBefore;
-      isWith &= open.has(sector) ? Arrays.equals(found, content(open.seed, sector)) : isAsBefore;
+      isWith &=
+          open.contains(sector) ? Arrays.equals(found, content(open.seed, sector)) : isAsBefore;
       if (!isWithout && !isWith)
         return Optional.of(
             "%d of %d writes were acknowledged before %s; the sector at byte %d does not match"
@@ -244,13 +253,13 @@ public final class VolumeWriter implements AutoCloseable {
   }
 
   /** Compares an image with the volume's current content. */
-  public Optional<String> difference(InputStream image) throws IOException {
-    return difference(Instant.MAX, image);
+  public Optional<String> findDifference(InputStream image) throws IOException {
+    return findDifference(Instant.MAX, image);
   }
 
   @Override
   public void close() {
     client.close();
-    storages.keySet().forEach(this::leave);
+    storages.keySet().forEach(this::removeStorage);
   }
 }

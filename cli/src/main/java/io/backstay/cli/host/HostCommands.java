@@ -20,10 +20,10 @@ public final class HostCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new HostCommands())
-        .addSubcommand(new ListHostsCommand().in(shell))
-        .addSubcommand(new InviteHostCommand().in(shell))
-        .addSubcommand(new SetHostCommand().in(shell))
-        .addSubcommand(new UpgradeHostCommand().in(shell))
-        .addSubcommand(new RemoveHostCommand().in(shell));
+        .addSubcommand(new ListHostsCommand().withShell(shell))
+        .addSubcommand(new InviteHostCommand().withShell(shell))
+        .addSubcommand(new SetHostCommand().withShell(shell))
+        .addSubcommand(new UpgradeHostCommand().withShell(shell))
+        .addSubcommand(new RemoveHostCommand().withShell(shell));
   }
 }

@@ -2,15 +2,15 @@ package io.backstay.cli.host;
 
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Hosts;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.join.Invitation;
 import io.backstay.host.kit.KitKey;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
@@ -100,65 +100,70 @@ public final class InviteHostCommand extends ShellCommand {
   /**
    * @param line the argument for 'backstay join'
    */
-  record Invited(String host, List<String> servers, Instant until, String line) {}
+  record Result(String host, List<String> servers, Instant until, String line) {}
 
   @Override
   public Integer call() throws Exception {
-    Names.requireNew("host", host);
-    Hosts.requireName(address.orElse(host));
+    Names.requireValidNew("host", host);
+    HostNetworkConfig.requireValidName(address.orElse(host));
     GroupFile group = shell.group();
     requireReady(group);
-    Layout layout = shell.layout();
-    Map<String, Role> servers = present(group);
+    GroupLayout layout = shell.layout();
+    Map<String, Role> servers = existingServers(group);
     boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
-    if (servers.isEmpty() || hasNumbers) servers.putAll(missing(layout, servers));
-    new MisusedInvitations(layout).remove(host);
+    if (servers.isEmpty() || hasNumbers) servers.putAll(missingServers(layout, servers));
+    new InvitationMisuseStore(layout).remove(host);
     String line =
-        Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.time());
-    Instant until = Invitation.of(layout, host).orElseThrow().until();
-    shell.note(
+        Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.env());
+    Instant until = Invitation.find(layout, host).orElseThrow().until();
+    shell.printProgress(
         "%s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
-            .formatted(host, Invitation.words(servers)));
-    print(new Invited(host, List.copyOf(servers.keySet()), until, line), Invited::line);
+            .formatted(host, Invitation.describeServers(servers)));
+    print(new Result(host, List.copyOf(servers.keySet()), until, line), Result::line);
     return 0;
   }
 
-  private void requireReady(GroupFile group) throws RefusedException, IOException {
-    Refusal refusal =
-        Refusal.of(RefusalCode.WRONG_STATE, "other hosts cannot join yet")
+  private void requireReady(GroupFile group) throws BackstayException, IOException {
+    ErrorInfo error =
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "other hosts cannot join yet")
             .attempted("invite " + host);
-    if (!group.isOfFirstHost())
-      throw new RefusedException(
-          refusal
-              .found("only %s, the first host, can invite hosts".formatted(group.catalog().host()))
-              .next("ssh %s backstay host invite %s".formatted(group.catalog().host(), host)));
+    if (!group.isFirstHost())
+      throw new BackstayException(
+          error
+              .found(
+                  "only %s, the first host, can invite hosts"
+                      .formatted(group.firstCatalogNode().addressHost()))
+              .next(
+                  "ssh %s backstay host invite %s"
+                      .formatted(group.firstCatalogNode().addressHost(), host)));
     if (group.hosts().isEmpty())
-      throw new RefusedException(
-          refusal
+      throw new BackstayException(
+          error
               .found("the servers of this group accept local connections only")
               .next(
                   "run backstay down, then restart with this host's name or IP address:"
                       + " backstay up --address ADDRESS"));
-    if (host.equals(group.node()))
-      throw new RefusedException(
-          refusal.found("%s is the name of this host".formatted(host)).next("give another name"));
+    if (host.equals(group.host()))
+      throw new BackstayException(
+          error.found("%s is the name of this host".formatted(host)).next("give another name"));
     boolean hasKit =
         KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase).isPresent();
     if (!hasKit)
-      throw new RefusedException(
-          refusal
+      throw new BackstayException(
+          error
               .found(
                   "there is no recovery kit: if this host were lost, the copies on the new"
                       + " host would be unusable")
               .next("backstay kit write FILE; then run this command again"));
   }
 
-  private Map<String, Role> present(GroupFile group) throws IOException, InterruptedException {
+  private Map<String, Role> existingServers(GroupFile group)
+      throws IOException, InterruptedException {
 
     Map<String, Role> present = new TreeMap<>();
     Membership known = shell.localGroup().client(group).servers().membership();
     for (ServerRecord server : known.servers())
-      if (server.node().equals(host) && !known.hasRetired(server.name()))
+      if (server.host().equals(host) && !known.hasRetired(server.name()))
         present.put(server.name(), server.role());
     return present;
   }
@@ -166,45 +171,45 @@ public final class InviteHostCommand extends ShellCommand {
   /**
    * The servers that the host still lacks. Server names in an unused invitation remain reserved.
    */
-  private Map<String, Role> missing(Layout layout, Map<String, Role> present)
-      throws IOException, InterruptedException, RefusedException {
-    Map<Role, Integer> wished = new EnumMap<>(Role.class);
-    wished.put(Role.STORAGE, storages);
-    wished.put(Role.PROXY, proxies);
-    wished.put(
+  private Map<String, Role> missingServers(GroupLayout layout, Map<String, Role> present)
+      throws IOException, InterruptedException, BackstayException {
+    Map<Role, Integer> requested = new EnumMap<>(Role.class);
+    requested.put(Role.STORAGE, storages);
+    requested.put(Role.PROXY, proxies);
+    requested.put(
         Role.ARCHIVE, archives != null ? archives : storages + proxies + gateways == 0 ? 1 : 0);
-    wished.put(Role.GATEWAY, gateways);
-    wished.put(Role.WORKER, workers != null ? workers : hasOtherWorker() ? 0 : 1);
-    for (var role : wished.entrySet())
+    requested.put(Role.GATEWAY, gateways);
+    requested.put(Role.WORKER, workers != null ? workers : hasOtherWorker() ? 0 : 1);
+    for (var role : requested.entrySet())
       if (role.getValue() < 0 || role.getValue() > SERVERS_MAX)
         throw new IllegalArgumentException(
             "expected 0 to %d servers with role %s; got %d"
-                .formatted(SERVERS_MAX, role.getKey().word(), role.getValue()));
-    if (present.isEmpty() && wished.values().stream().mapToInt(Integer::intValue).sum() == 0)
+                .formatted(SERVERS_MAX, role.getKey().externalName(), role.getValue()));
+    if (present.isEmpty() && requested.values().stream().mapToInt(Integer::intValue).sum() == 0)
       throw new IllegalArgumentException("a host needs at least one server to join the group");
-    wished.replaceAll(
+    requested.replaceAll(
         (role, count) -> Math.max(0, count - Collections.frequency(present.values(), role)));
     Optional<Invitation> unused =
-        Invitation.of(layout, host)
+        Invitation.find(layout, host)
             .filter(one -> one.key().isEmpty())
             .filter(one ->
-                wished.entrySet().stream()
+                requested.entrySet().stream()
                     .allMatch(role ->
                         Collections.frequency(one.servers().values(), role.getKey())
                             == role.getValue()
                                 + Collections.frequency(present.values(), role.getKey())));
     return unused.isPresent()
         ? unused.get().servers()
-        : shell.localGroup().processes().nameServers(wished, shell::note);
+        : shell.localGroup().controller().allocateServerNames(requested, shell::printProgress);
   }
 
   /** The group needs workers on only two hosts (rule N9). */
-  private boolean hasOtherWorker() throws IOException, InterruptedException, RefusedException {
+  private boolean hasOtherWorker() throws IOException, InterruptedException, BackstayException {
     GroupFile group = shell.group();
-    return shell.client().servers().all().stream()
+    return shell.client().servers().list().stream()
         .anyMatch(server ->
             server.role() == Role.WORKER
-                && !server.node().equals(group.node())
-                && !server.node().equals(host));
+                && !server.host().equals(group.host())
+                && !server.host().equals(host));
   }
 }

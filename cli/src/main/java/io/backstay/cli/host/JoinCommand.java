@@ -5,36 +5,36 @@ import io.backstay.authority.Pem;
 import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.PoolOptions;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.LinuxMounts;
-import io.backstay.device.Tools;
+import io.backstay.device.LinuxPoolMounts;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.DiskOptions;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Hosts;
-import io.backstay.host.group.KitCopies;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Member;
-import io.backstay.host.group.NewPools;
+import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.host.group.KitCopyStore;
 import io.backstay.host.group.OfferedInvitation;
-import io.backstay.host.group.Roster;
-import io.backstay.host.join.InvitationLine;
-import io.backstay.host.join.JoinAnswer;
+import io.backstay.host.group.PoolCreator;
+import io.backstay.host.group.ProcessSpec;
+import io.backstay.host.group.ServerNameAllocator;
+import io.backstay.host.join.InvitationCode;
 import io.backstay.host.join.JoinChannel;
 import io.backstay.host.join.JoinRequest;
-import io.backstay.host.supervisor.Group;
+import io.backstay.host.join.JoinResponse;
+import io.backstay.host.supervisor.GroupController;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.CertificateRequest;
-import io.backstay.server.OperatorKeys;
+import io.backstay.server.OperatorKeyStore;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -75,7 +75,7 @@ import picocli.CommandLine.Parameters;
     footer = {"  backstay join bk2.eyJob3N0Ijoi", "  backstay join - < invitation"})
 public final class JoinCommand extends ShellCommand {
   private static final Duration LISTENING_MAX = Duration.ofSeconds(15);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   @Parameters(
       paramLabel = "LINE",
@@ -88,7 +88,7 @@ public final class JoinCommand extends ShellCommand {
       paramLabel = "IP",
       description =
           "IP address that the servers listen on. Default: all of this host's" + " addresses.")
-  private String listen = Hosts.EVERYWHERE;
+  private String listen = HostNetworkConfig.WILDCARD_ADDRESS;
 
   @Option(
       names = "--offered",
@@ -101,7 +101,7 @@ public final class JoinCommand extends ShellCommand {
       hidden = true,
       paramLabel = "PID",
       description = "Stop this host's servers when the specified process exits.")
-  private Optional<Long> onlyWhile = Optional.empty();
+  private Optional<Long> ownerPid = Optional.empty();
 
   @Mixin private ConsoleAddressOptions console;
   @Mixin private PoolOptions pool;
@@ -109,7 +109,7 @@ public final class JoinCommand extends ShellCommand {
   /**
    * @param unreached the connections that failed, each with its reason
    */
-  record Joined(
+  record Result(
       String group,
       String host,
       List<ServerRecord> servers,
@@ -117,58 +117,64 @@ public final class JoinCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    Layout layout = shell.layout();
+    GroupLayout layout = shell.layout();
     if (offered) {
       GroupFile own = GroupFile.read(layout);
-      line = OfferedInvitation.take(layout, own);
+      line = OfferedInvitation.consume(layout, own);
       listen = own.hosts().orElseThrow().listen();
     }
     if (line == null)
       throw new IllegalArgumentException("specify the invitation, or '-' to read it from stdin");
-    InvitationLine invitation = InvitationLine.parse(line.equals("-") ? firstLine() : line);
-    Optional<GroupFile> present = present(layout);
-    if (present.isPresent()) requireMeant(present.get(), invitation, layout);
+    InvitationCode invitation = InvitationCode.parse(line.equals("-") ? firstLine() : line);
+    Optional<GroupFile> present = existingGroup(layout);
+    if (present.isPresent()) requireMatchingInvitation(present.get(), invitation, layout);
     DiskOptions disks = pool.options();
     // Check the disks before the first request, which binds the invitation to this host.
-    NewPools pools =
-        NewPools.plan(
+    PoolCreator pools =
+        PoolCreator.plan(
             layout,
-            Roster.named(Role.ARCHIVE, invitation.servers()),
+            ServerNameAllocator.namesOfRole(Role.ARCHIVE, invitation.servers()),
             disks,
-            new LinuxMounts(new Tools("")));
-    if (present.isPresent()) pools.create(present.get(), shell.time());
-    layout.make();
+            new LinuxPoolMounts(new ProgramRunner("")));
+    if (present.isPresent()) pools.create(present.get(), shell.env());
+    layout.createDirectories();
     JoinRequest request = request(invitation, layout, present);
-    JoinAnswer.Welcome welcome = ask(invitation, request).welcome().orElseThrow();
-    GroupFile joined = write(welcome, invitation, layout, present);
+    JoinResponse.HostBootstrap hostBootstrap =
+        sendRequest(invitation, request).welcome().orElseThrow();
+    GroupFile joined = write(hostBootstrap, invitation, layout, present);
     console
         .options()
         .requireUsable(
             joined.servers(Role.GATEWAY).size(),
             List.copyOf(joined.consoles().values()),
-            shell.time().now());
-    Group group = shell.localGroup().processes();
-    group.join(joined, shell::note);
-    try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
-      GroupOptions options = new GroupOptions(Optional.empty(), Optional.empty(), onlyWhile);
-      group.up(options.with(console.options()).with(disks), connection, shell::note);
-      byte[] kit = Base64.getDecoder().decode(welcome.kit());
-      for (ServerRecord server : welcome.own())
-        if (server.role() == Role.ARCHIVE) KitCopies.store(layout, server.name(), kit);
+            shell.env().now());
+    GroupController group = shell.localGroup().controller();
+    group.join(joined, shell::printProgress);
+    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
+      GroupOptions options = new GroupOptions(Optional.empty(), Optional.empty(), ownerPid);
+      group.up(options.with(console.options()).with(disks), connection, shell::printProgress);
+      byte[] kit = Base64.getDecoder().decode(hostBootstrap.kit());
+      for (ServerRecord server : hostBootstrap.own())
+        if (server.role() == Role.ARCHIVE) KitCopyStore.store(layout, server.name(), kit);
       // Register first: other servers accept only servers listed in the catalog (rule N4).
-      Map<String, String> unreachedFromThere = ask(invitation, request.whileServing()).unreached();
-      SortedMap<String, String> unreached = unreached(connection, joined, welcome.others());
-      unreachedFromThere.forEach((server, why) ->
-          unreached.put("%s from %s".formatted(server, welcome.catalog().host()), why));
+      Map<String, String> unreachedFromThere =
+          sendRequest(invitation, request.asServing()).unreached();
+      SortedMap<String, String> unreached =
+          unreachableServers(connection, joined, hostBootstrap.others());
+      unreachedFromThere.forEach((server, reason) ->
+          unreached.put(
+              "%s from %s".formatted(server, hostBootstrap.catalog().addressHost()), reason));
       connection
           .servers(joined)
           .catalog(); // cache the catalog, so that 'status' works if the first host becomes
       // unreachable
-      Joined answer = new Joined(joined.group(), joined.node(), welcome.own(), unreached);
-      shell.output().object(answer, () -> text(answer, welcome.catalog().host()));
+      Result response = new Result(joined.group(), joined.host(), hostBootstrap.own(), unreached);
+      shell
+          .output()
+          .printObject(response, () -> text(response, hostBootstrap.catalog().addressHost()));
       if (unreached.isEmpty()) return 0;
-      shell.output().error(failure(unreached));
-      return Failure.EXIT_PARTIAL;
+      shell.output().printError(failure(unreached));
+      return CommandError.EXIT_PARTIAL;
     }
   }
 
@@ -178,35 +184,37 @@ public final class JoinCommand extends ShellCommand {
     return Optional.ofNullable(in.readLine()).orElse("");
   }
 
-  private static Optional<GroupFile> present(Layout layout) throws IOException, RefusedException {
+  private static Optional<GroupFile> existingGroup(GroupLayout layout)
+      throws IOException, BackstayException {
     if (!layout.exists()) return Optional.empty();
     GroupFile group = GroupFile.read(layout);
-    if (!group.isOfFirstHost()) return Optional.of(group);
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_EMPTY, "this host already has a group of its own")
+    if (!group.isFirstHost()) return Optional.of(group);
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_EMPTY, "this host already has a group of its own")
             .attempted("join another group using the directory " + layout.directory())
             .found("group " + group.group())
             .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
   }
 
   /** Must run before the first request, because that request binds the invitation to this host. */
-  private static void requireMeant(GroupFile present, InvitationLine invitation, Layout layout)
-      throws IOException, RefusedException, CertificateException {
-    Path authority = layout.authority().resolve("ca.crt");
+  private static void requireMatchingInvitation(
+      GroupFile present, InvitationCode invitation, GroupLayout layout)
+      throws IOException, BackstayException, CertificateException {
+    Path authority = layout.caDirectory().resolve("ca.crt");
     String attempted = "join as " + invitation.host();
     if (!JoinChannel.fingerprint(
-            Pem.certificate(Files.readAllBytes(authority), authority.toString()))
+            Pem.parseCertificate(Files.readAllBytes(authority), authority.toString()))
         .equals(invitation.authority()))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_GROUP, "this host belongs to another group")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_GROUP, "this host belongs to another group")
               .attempted(attempted)
               .found("group " + present.group())
               .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
-    if (!present.node().equals(invitation.host()))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the invitation is for another host")
+    if (!present.host().equals(invitation.host()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the invitation is for another host")
               .attempted(attempted)
-              .found("this host already belongs to the group as " + present.node())
+              .found("this host already belongs to the group as " + present.host())
               .next(
                   "paste the line on %s; the invitation is still valid"
                       .formatted(invitation.host())));
@@ -214,35 +222,39 @@ public final class JoinCommand extends ShellCommand {
 
   /** The servers' keys are created here and never leave this host. */
   private static JoinRequest request(
-      InvitationLine invitation, Layout layout, Optional<GroupFile> present) throws IOException {
+      InvitationCode invitation, GroupLayout layout, Optional<GroupFile> present)
+      throws IOException {
     Map<String, ServerRecord> known =
         present.stream()
             .flatMap(group -> group.servers().stream())
             .collect(Collectors.toMap(ServerRecord::name, server -> server));
     Set<Integer> taken = new HashSet<>(present.map(GroupFile::ports).orElse(Set.of()));
-    Deque<Integer> free = new ArrayDeque<>(Hosts.freePorts(2 * invitation.servers().size(), taken));
+    Deque<Integer> free =
+        new ArrayDeque<>(HostNetworkConfig.freePorts(2 * invitation.servers().size(), taken));
     SortedMap<String, JoinRequest.Server> servers = new TreeMap<>();
     for (String name : invitation.servers()) {
       Optional<ServerRecord> existing = Optional.ofNullable(known.get(name));
-      boolean isNode = !Roster.named(Role.CATALOG, List.of(name)).isEmpty();
+      boolean isNode = !ServerNameAllocator.namesOfRole(Role.CATALOG, List.of(name)).isEmpty();
       Optional<Integer> port =
           existing
-              .map(server -> GroupFile.port(server.address()))
+              .map(server -> GroupFile.parsePort(server.address()))
               .or(() -> present.filter(_ -> isNode).flatMap(JoinCommand::catalogPort));
       Optional<JoinRequest.NodeKeys> keys = Optional.empty();
       if (isNode)
         keys =
             Optional.of(
                 new JoinRequest.NodeKeys(
-                    base64(CertificateRequest.ofSigning(name, layout.certificates())),
-                    base64(CertificateRequest.of(Member.TEMPORAL, layout.certificates()))));
+                    base64(CertificateRequest.ofSigning(name, layout.certificatesDirectory())),
+                    base64(
+                        CertificateRequest.of(
+                            ProcessSpec.TEMPORAL, layout.certificatesDirectory()))));
       servers.put(
           name,
           new JoinRequest.Server(
-              base64(CertificateRequest.of(name, layout.certificates())),
+              base64(CertificateRequest.of(name, layout.certificatesDirectory())),
               port.orElseGet(free::removeFirst),
               existing
-                  .map(server -> GroupFile.port(server.metricsAddress()))
+                  .map(server -> GroupFile.parsePort(server.metricsAddress()))
                   .orElseGet(free::removeFirst),
               keys));
     }
@@ -254,23 +266,23 @@ public final class JoinCommand extends ShellCommand {
    * node then still finds it, by trying that port on every host (rule C3).
    */
   private static Optional<Integer> catalogPort(GroupFile group) {
-    return Optional.of(GroupFile.port(group.catalog().address()))
-        .filter(group.hosts().orElseThrow()::isFree);
+    return Optional.of(GroupFile.parsePort(group.firstCatalogNode().address()))
+        .filter(group.hosts().orElseThrow()::isPortFree);
   }
 
   private static String base64(byte[] request) {
     return Base64.getEncoder().encodeToString(request);
   }
 
-  private JoinAnswer ask(InvitationLine invitation, JoinRequest request)
-      throws RefusedException, InterruptedException {
+  private JoinResponse sendRequest(InvitationCode invitation, JoinRequest request)
+      throws BackstayException, InterruptedException {
     try {
-      JoinAnswer answer = answer(invitation, request);
-      if (answer.refusal().isPresent()) throw new RefusedException(answer.refusal().get());
-      return answer;
+      JoinResponse response = callWithRetry(invitation, request);
+      if (response.error().isPresent()) throw new BackstayException(response.error().get());
+      return response;
     } catch (IOException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNREACHABLE, "the first host of the group does not answer")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.UNREACHABLE, "the first host of the group does not answer")
               .attempted("ask %s to join".formatted(invitation.at()))
               .found(String.valueOf(e.getMessage()))
               .next(
@@ -280,36 +292,40 @@ public final class JoinCommand extends ShellCommand {
   }
 
   /** The first host may not be ready until a few seconds after it prints the invitation. */
-  private JoinAnswer answer(InvitationLine invitation, JoinRequest request)
+  private JoinResponse callWithRetry(InvitationCode invitation, JoinRequest request)
       throws IOException, InterruptedException {
-    long end = shell.time().nanos() + LISTENING_MAX.toNanos();
+    long end = shell.env().nanoTime() + LISTENING_MAX.toNanos();
     while (true) {
       try {
-        return JoinChannel.ask(invitation, request);
+        return JoinChannel.call(invitation, request);
       } catch (ConnectException e) {
-        if (shell.time().nanos() - end > 0) throw e;
-        shell.time().sleep(LOOK_EVERY);
+        if (shell.env().nanoTime() - end > 0) throw e;
+        shell.env().sleep(POLL_INTERVAL);
       }
     }
   }
 
   private GroupFile write(
-      JoinAnswer.Welcome welcome,
-      InvitationLine invitation,
-      Layout layout,
+      JoinResponse.HostBootstrap hostBootstrap,
+      InvitationCode invitation,
+      GroupLayout layout,
       Optional<GroupFile> present)
       throws IOException {
-    for (Path directory : List.of(layout.authority(), layout.operator()))
+    for (Path directory : List.of(layout.caDirectory(), layout.operatorDirectory()))
       Files.createDirectories(directory);
-    CertificateFiles.publish(layout.authority().resolve("ca.crt"), bytes(welcome.authority()));
-    if (welcome.cluster().isPresent())
-      CertificateFiles.publish(layout.clusterAuthority(), bytes(welcome.cluster().get()));
-    for (ServerRecord server : welcome.own())
-      new OperatorKeys(FileDirectory.at(layout.serverDirectory(server.name())))
-          .write(welcome.operators());
-    for (var certificate : welcome.certificates().entrySet())
-      CertificateFiles.publish(
-          layout.certificates().resolve(Names.require("server", certificate.getKey()) + ".crt"),
+    CertificateFiles.writeAtomically(
+        layout.caDirectory().resolve("ca.crt"), bytes(hostBootstrap.authority()));
+    if (hostBootstrap.cluster().isPresent())
+      CertificateFiles.writeAtomically(
+          layout.clusterCaFile(), bytes(hostBootstrap.cluster().get()));
+    for (ServerRecord server : hostBootstrap.own())
+      new OperatorKeyStore(FileDirectory.openOrCreate(layout.serverDirectory(server.name())))
+          .write(hostBootstrap.operators());
+    for (var certificate : hostBootstrap.certificates().entrySet())
+      CertificateFiles.writeAtomically(
+          layout
+              .certificatesDirectory()
+              .resolve(Names.requireValid("server", certificate.getKey()) + ".crt"),
           bytes(certificate.getValue()));
     // List existing servers first, because commands on this host use the first server's
     // certificate. Servers that have since been removed from the group are omitted.
@@ -318,25 +334,27 @@ public final class JoinCommand extends ShellCommand {
             present.stream()
                 .flatMap(file -> file.servers().stream())
                 .filter(value ->
-                    welcome.others().stream().anyMatch(one -> one.name().equals(value.name())))
+                    hostBootstrap.others().stream()
+                        .anyMatch(one -> one.name().equals(value.name())))
                 .toList());
     // A node that was removed may still have its record.
     servers.removeIf(server -> server.role() == Role.CATALOG);
-    servers.addAll(welcome.own());
+    servers.addAll(hostBootstrap.own());
     boolean hasNode = servers.stream().anyMatch(server -> server.role() == Role.CATALOG);
-    GroupFile.TemporalPlace temporal =
+    GroupFile.TemporalEndpoint temporal =
         present
             .map(GroupFile::temporal)
-            .filter(own -> own.embedded() && hasNode && welcome.temporal().hasOwnCertificate())
-            .orElse(welcome.temporal());
-    String address = HostPort.parse(welcome.own().getFirst().address()).host();
-    return GroupFile.joined(
-            welcome.group(),
+            .filter(
+                own -> own.embedded() && hasNode && hostBootstrap.temporal().hasOwnCertificate())
+            .orElse(hostBootstrap.temporal());
+    String address = HostPort.parse(hostBootstrap.own().getFirst().address()).host();
+    return GroupFile.forJoiningHost(
+            hostBootstrap.group(),
             invitation.host(),
-            shell.time().now(),
+            shell.env().now(),
             temporal,
-            welcome.test(),
-            Hosts.joined(address, listen, welcome.catalog()))
+            hostBootstrap.test(),
+            HostNetworkConfig.forJoiningHost(address, listen, hostBootstrap.catalog()))
         .with(servers)
         .withConsoles(present.map(GroupFile::consoles).orElse(Map.of()));
   }
@@ -345,7 +363,7 @@ public final class JoinCommand extends ShellCommand {
     return pem.getBytes(StandardCharsets.US_ASCII);
   }
 
-  private static SortedMap<String, String> unreached(
+  private static SortedMap<String, String> unreachableServers(
       GroupConnection connection, GroupFile group, List<ServerRecord> others)
       throws InterruptedException {
     SortedMap<String, String> unreached = new TreeMap<>();
@@ -354,24 +372,25 @@ public final class JoinCommand extends ShellCommand {
         connection.requireReachable(group, server);
       } catch (IOException e) {
         unreached.put(
-            "%s from %s".formatted(server.name(), group.node()), String.valueOf(e.getMessage()));
+            "%s from %s".formatted(server.name(), group.host()), String.valueOf(e.getMessage()));
       }
     }
     return unreached;
   }
 
-  private static String text(Joined joined, String first) {
+  private static String text(Result result, String first) {
     String servers =
-        joined.servers().stream()
+        result.servers().stream()
             .map(server ->
-                "%s %s at %s".formatted(server.role().word(), server.name(), server.address()))
+                "%s %s at %s"
+                    .formatted(server.role().externalName(), server.name(), server.address()))
             .collect(Collectors.joining(", "));
     return "%s belongs to group %s: %s%s"
         .formatted(
-            joined.host(),
-            joined.group(),
+            result.host(),
+            result.group(),
             servers,
-            joined.servers().stream()
+            result.servers().stream()
                 .filter(server -> server.role() == Role.ARCHIVE)
                 .findFirst()
                 .map(archive ->
@@ -380,15 +399,15 @@ public final class JoinCommand extends ShellCommand {
                 .orElse(""));
   }
 
-  private static Failure failure(Map<String, String> unreached) {
-    return Failure.of(
-            Refusal.of(RefusalCode.UNREACHABLE, "not all servers can reach each other")
+  private static CommandError failure(Map<String, String> unreached) {
+    return CommandError.of(
+            ErrorInfo.of(ErrorCode.UNREACHABLE, "not all servers can reach each other")
                 .attempted("connect to the other hosts in both directions")
                 .found(
                     unreached.entrySet().stream()
                         .map(one -> one.getKey() + ": " + one.getValue())
                         .collect(Collectors.joining("\n")))
                 .next("open these ports in the firewalls; then repeat the command"))
-        .withExit(Failure.EXIT_PARTIAL);
+        .withExitCode(CommandError.EXIT_PARTIAL);
   }
 }

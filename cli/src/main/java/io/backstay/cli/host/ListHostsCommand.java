@@ -17,15 +17,15 @@ final class ListHostsCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    List<StatusClient.ListedHost> hosts = shell.client().status().hosts();
-    shell.output().list(hosts, () -> text(hosts));
+    List<StatusClient.HostSummary> hosts = shell.client().status().hosts();
+    shell.output().printList(hosts, () -> text(hosts));
     return 0;
   }
 
-  private static String text(List<StatusClient.ListedHost> hosts) {
+  private static String text(List<StatusClient.HostSummary> hosts) {
     Table table = new Table("host", "address", "servers", "state", "certificate");
-    for (StatusClient.ListedHost host : hosts)
-      table.row(
+    for (StatusClient.HostSummary host : hosts)
+      table.addRow(
           host.hasCatalog() ? host.host() + " (first host)" : host.host(),
           host.address(),
           String.join(", ", host.servers()),
@@ -34,10 +34,10 @@ final class ListHostsCommand extends ShellCommand {
     return table.toString();
   }
 
-  private static String state(StatusClient.ListedHost host) {
-    if (host.away().isEmpty()) return "UP";
-    return host.away().size() == host.servers().size()
+  private static String state(StatusClient.HostSummary host) {
+    if (host.unreachable().isEmpty()) return "UP";
+    return host.unreachable().size() == host.servers().size()
         ? "no answer"
-        : "no answer: " + String.join(", ", host.away());
+        : "no answer: " + String.join(", ", host.unreachable());
   }
 }

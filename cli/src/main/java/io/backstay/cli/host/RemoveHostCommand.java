@@ -3,11 +3,11 @@ package io.backstay.cli.host;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.server.ServerClient;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.join.Invitation;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.util.List;
@@ -33,23 +33,23 @@ final class RemoveHostCommand extends ShellCommand {
       description = "Remove a host that does not answer and is permanently lost.")
   private boolean lost;
 
-  record Removed(String host, List<String> servers) {}
+  record Result(String host, List<String> servers) {}
 
   @Override
   public Integer call() throws Exception {
     GroupFile group = shell.group();
     String attempted = "remove %s from the group".formatted(host);
     ServerClient servers = shell.client().servers();
-    OtherHost other = OtherHost.find(shell, host, attempted);
+    JoinedHost other = JoinedHost.find(shell, host, attempted);
     for (ServerRecord server : other.servers()) {
-      requireAsSaid(group, server, attempted);
+      requireLostOptionMatches(group, server, attempted);
       if (!lost) servers.requireUnused(server.name());
     }
     servers.removeHost(host);
-    Invitation.withdraw(shell.layout(), host);
-    new MisusedInvitations(shell.layout()).remove(host);
-    Removed removed = new Removed(host, other.servers().stream().map(ServerRecord::name).toList());
-    shell.output().object(removed, () -> text(removed));
+    Invitation.revoke(shell.layout(), host);
+    new InvitationMisuseStore(shell.layout()).remove(host);
+    Result result = new Result(host, other.servers().stream().map(ServerRecord::name).toList());
+    shell.output().printObject(result, () -> text(result));
     return 0;
   }
 
@@ -57,30 +57,30 @@ final class RemoveHostCommand extends ShellCommand {
    * Checks that --lost is given if and only if the host is unreachable. An unreachable host may
    * still have clients, and a host that responds is not lost.
    */
-  private void requireAsSaid(GroupFile group, ServerRecord server, String attempted)
-      throws RefusedException, InterruptedException {
+  private void requireLostOptionMatches(GroupFile group, ServerRecord server, String attempted)
+      throws BackstayException, InterruptedException {
     try {
       shell.localGroup().connection().requireReachable(group, server);
       if (!lost) return;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "%s is not lost".formatted(host))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "%s is not lost".formatted(host))
               .attempted(attempted)
               .found("%s answers at %s".formatted(server.name(), server.address()))
               .next("backstay host remove %s, without --lost".formatted(host)));
     } catch (IOException e) {
       if (lost) return;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNREACHABLE, "%s does not answer".formatted(host))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.UNREACHABLE, "%s does not answer".formatted(host))
               .attempted(attempted)
               .found(String.valueOf(e.getMessage()))
               .next(
                   "start the host's servers: ssh %1$s backstay up; if the host is permanently lost: backstay host remove %2$s --lost"
-                      .formatted(server.host(), host)));
+                      .formatted(server.addressHost(), host)));
     }
   }
 
-  private static String text(Removed removed) {
+  private static String text(Result result) {
     return "%s was removed from the group, along with %s; the data remains on the host's disks"
-        .formatted(removed.host(), String.join(", ", removed.servers()));
+        .formatted(result.host(), String.join(", ", result.servers()));
   }
 }

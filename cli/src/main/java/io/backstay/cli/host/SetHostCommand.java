@@ -3,10 +3,10 @@ package io.backstay.cli.host;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Hosts;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
 import java.io.IOException;
@@ -36,59 +36,67 @@ final class SetHostCommand extends ShellCommand {
       description = "The host's new name or IP address.")
   private String address;
 
-  record Changed(String host, String address, List<String> servers) {}
+  record Result(String host, String address, List<String> servers) {}
 
   @Override
   public Integer call() throws Exception {
     GroupFile group = shell.group();
-    Hosts.requireName(address);
+    HostNetworkConfig.requireValidName(address);
     String attempted = "use %s at %s".formatted(host, address);
-    if (group.isOfFirstHost() && host.equals(group.node())) return announce(group, attempted);
-    OtherHost other = OtherHost.find(shell, host, attempted);
+    if (group.isFirstHost() && host.equals(group.host())) return announce(group, attempted);
+    JoinedHost other = JoinedHost.find(shell, host, attempted);
     List<ServerRecord> moved = new ArrayList<>();
     for (ServerRecord server : other.servers())
       moved.add(
-          server.withAddress(new HostPort(address, GroupFile.port(server.address())).toString()));
-    for (ServerRecord server : moved) requireThere(group, server, attempted);
-    for (ServerRecord server : moved) shell.client().servers().readdress(server);
+          server.withAddress(
+              new HostPort(address, GroupFile.parsePort(server.address())).toString()));
+    for (ServerRecord server : moved) requireReachable(group, server, attempted);
+    for (ServerRecord server : moved) shell.client().servers().updateAddress(server);
     print(moved);
     return 0;
   }
 
   /** Announces this host's new address, because the other hosts know only the old one. */
   private int announce(GroupFile group, String attempted)
-      throws IOException, InterruptedException, RefusedException {
+      throws IOException, InterruptedException, BackstayException {
     boolean listens =
-        group.hosts().filter(hosts -> hosts.listen().equals(Hosts.EVERYWHERE)).isPresent();
+        group
+            .hosts()
+            .filter(hosts -> hosts.listen().equals(HostNetworkConfig.WILDCARD_ADDRESS))
+            .isPresent();
     if (!listens)
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the servers do not listen on all addresses")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the servers do not listen on all addresses")
               .attempted(attempted)
               .next("backstay down; then: backstay up --address %s".formatted(address)));
-    Hosts.requireUsable(address, Hosts.EVERYWHERE);
+    HostNetworkConfig.requireUsable(address, HostNetworkConfig.WILDCARD_ADDRESS);
     LocalGroup local = shell.localGroup();
-    print(local.processes().announce(address, local.connection(), shell::note).servers());
+    print(
+        local
+            .controller()
+            .announceAddress(address, local.connection(), shell::printProgress)
+            .servers());
     return 0;
   }
 
   private void print(List<ServerRecord> moved) {
-    Changed changed = new Changed(host, address, moved.stream().map(ServerRecord::name).toList());
+    Result result = new Result(host, address, moved.stream().map(ServerRecord::name).toList());
     print(
-        changed,
+        result,
         _ ->
             "%s is now reachable at %s (servers: %s)"
-                .formatted(host, address, String.join(", ", changed.servers())));
+                .formatted(host, address, String.join(", ", result.servers())));
   }
 
   /** Also checks the certificate, to verify that the expected server is at this address. */
-  private void requireThere(GroupFile group, ServerRecord server, String attempted)
-      throws RefusedException, InterruptedException {
+  private void requireReachable(GroupFile group, ServerRecord server, String attempted)
+      throws BackstayException, InterruptedException {
     try {
       shell.localGroup().connection().requireReachable(group, server);
     } catch (IOException e) {
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.UNREACHABLE,
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNREACHABLE,
                   "%s does not answer at the new address".formatted(server.name()))
               .attempted(attempted)
               .found(String.valueOf(e.getMessage()))

@@ -1,20 +1,20 @@
 package io.backstay.cli.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
-import io.backstay.client.server.UsedDisks;
+import io.backstay.client.server.DisksInUse;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Version;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -61,7 +61,7 @@ final class UpgradeHostCommand extends ShellCommand {
    * @param waiting disks whose clients will stall for a few seconds
    * @param next hosts not yet on the installed version
    */
-  record Upgraded(
+  record Result(
       String host,
       String software,
       List<String> servers,
@@ -71,7 +71,7 @@ final class UpgradeHostCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     LocalGroup local = shell.localGroup();
-    GroupFile group = local.running();
+    GroupFile group = local.requireRunning();
     GroupClient client = local.client(group);
     StatusReport report = client.status().report();
     List<StatusReport.Server> all = report.servers();
@@ -79,7 +79,7 @@ final class UpgradeHostCommand extends ShellCommand {
       requireAll(all);
       client.servers().finishUpgrade();
       print(
-          new Upgraded(group.node(), Version.software(), List.of(), List.of(), List.of()),
+          new Result(group.host(), Version.fullVersion(), List.of(), List.of(), List.of()),
           done -> "the group uses all features of %s".formatted(done.software()));
       return 0;
     }
@@ -90,17 +90,19 @@ final class UpgradeHostCommand extends ShellCommand {
                 all.stream().anyMatch(one -> one.name().equals(server.name()) && isOutdated(one)))
             .toList();
     List<String> names = outdated.stream().map(ServerRecord::name).toList();
-    UsedDisks used = client.servers().usedDisks(outdated, UsedDisks.Outage.RESTART);
+    DisksInUse used = client.servers().disksInUse(outdated, DisksInUse.OutageKind.RESTART);
     if (!dryRun.isSet()) {
-      if (!yes) new Confirmation(shell).disconnect(used, "upgrade " + group.node());
+      if (!yes) new ConfirmationPrompt(shell).confirmDisconnect(used, "upgrade " + group.host());
       local.up(
           GroupOptions.DEFAULT,
           List.of(),
-          shell::note); // Replaces the supervisor; clients are unaffected.
-      if (!names.isEmpty()) local.processes().restart(names, local.connection(), shell::note);
+          shell::printProgress); // Replaces the supervisor; clients are unaffected.
+      if (!names.isEmpty())
+        local.controller().restart(names, local.connection(), shell::printProgress);
     }
     print(
-        new Upgraded(group.node(), Version.software(), names, used.lines(), otherHosts(group, all)),
+        new Result(
+            group.host(), Version.fullVersion(), names, used.lines(), otherHosts(group, all)),
         done -> text(done, dryRun.isSet()));
     return 0;
   }
@@ -109,32 +111,32 @@ final class UpgradeHostCommand extends ShellCommand {
    * Refuses unless all servers are upgraded, because an older server could not read the new
    * formats.
    */
-  private static void requireAll(List<StatusReport.Server> all) throws RefusedException {
+  private static void requireAll(List<StatusReport.Server> all) throws BackstayException {
     List<String> others = new ArrayList<>();
     for (StatusReport.Server server : all)
       if (server.state() != StatusReport.State.UP || isOutdated(server))
         others.add(
             "%s on %s: %s"
                 .formatted(
-                    server.name(), server.node(), server.software().orElse("it does not answer")));
+                    server.name(), server.host(), server.software().orElse("it does not answer")));
     if (others.isEmpty()) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
-                "not all servers are running %s".formatted(Version.software()))
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
+                "not all servers are running %s".formatted(Version.fullVersion()))
             .attempted("enable the new features")
             .found(String.join("\n", others))
             .next("on each of these hosts, run: backstay host upgrade"));
   }
 
   private static boolean isOutdated(StatusReport.Server server) {
-    return server.software().filter(version -> !version.equals(Version.software())).isPresent();
+    return server.software().filter(version -> !version.equals(Version.fullVersion())).isPresent();
   }
 
   private static List<String> otherHosts(GroupFile group, List<StatusReport.Server> all) {
     return all.stream()
-        .filter(server -> !server.node().equals(group.node()) && isOutdated(server))
-        .map(StatusReport.Server::node)
+        .filter(server -> !server.host().equals(group.host()) && isOutdated(server))
+        .map(StatusReport.Server::host)
         .distinct()
         .toList();
   }
@@ -146,34 +148,34 @@ final class UpgradeHostCommand extends ShellCommand {
    */
   private static void requireNext(
       GroupFile group, List<StatusReport.Server> all, Optional<CatalogStatus> nodes)
-      throws RefusedException {
-    Refusal refusal =
-        Refusal.of(RefusalCode.WRONG_STATE, "another host needs attention first")
-            .attempted("upgrade " + group.node());
-    String catalog = group.catalog().name();
-    if (nodes.isPresent()) requireNextNode(group, all, nodes.get(), refusal);
-    else if (!group.isOfFirstHost()
+      throws BackstayException {
+    ErrorInfo error =
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "another host needs attention first")
+            .attempted("upgrade " + group.host());
+    String catalog = group.firstCatalogNode().name();
+    if (nodes.isPresent()) requireNextNode(group, all, nodes.get(), error);
+    else if (!group.isFirstHost()
         && all.stream().anyMatch(one -> one.name().equals(catalog) && isOutdated(one)))
-      throw new RefusedException(
-          refusal
+      throw new BackstayException(
+          error
               .found(
                   "the catalog's host, %s, is running a different version"
-                      .formatted(group.catalog().host()))
+                      .formatted(group.firstCatalogNode().addressHost()))
               .next(
                   "on %s, install the new package, then run: backstay host upgrade. To roll back to an earlier version, start with this host: backstay server restart"
-                      .formatted(group.catalog().host())));
+                      .formatted(group.firstCatalogNode().addressHost())));
     List<StatusReport.Server> unreachable =
         all.stream()
             .filter(server ->
-                !server.node().equals(group.node()) && server.state() != StatusReport.State.UP)
+                !server.host().equals(group.host()) && server.state() != StatusReport.State.UP)
             .toList();
     if (unreachable.isEmpty()) return;
-    throw new RefusedException(
-        refusal
+    throw new BackstayException(
+        error
             .found(
                 unreachable.stream()
                     .map(server ->
-                        "%s on %s does not answer".formatted(server.name(), server.node()))
+                        "%s on %s does not answer".formatted(server.name(), server.host()))
                     .collect(Collectors.joining("\n")))
             .next(
                 "see 'backstay doctor'; to upgrade anyway: backstay up && backstay server restart"));
@@ -184,40 +186,43 @@ final class UpgradeHostCommand extends ShellCommand {
    * node restarts only while all others are fine, so the catalog keeps its majority (rule C7).
    */
   static void requireNextNode(
-      GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, Refusal refusal)
-      throws RefusedException {
+      GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, ErrorInfo error)
+      throws BackstayException {
     boolean isFollower =
-        group.ownNode().filter(own -> !nodes.leader().equals(Optional.of(own.name()))).isPresent();
+        group
+            .localNode()
+            .filter(own -> !nodes.leader().equals(Optional.of(own.name())))
+            .isPresent();
     List<CatalogStatus.Node> others =
-        nodes.nodes().stream().filter(node -> !group.has(node.name())).toList();
+        nodes.nodes().stream().filter(node -> !group.hasServer(node.name())).toList();
     List<String> before =
         others.stream()
             .filter(node ->
                 !isFollower
                     && all.stream()
                         .anyMatch(one -> one.name().equals(node.name()) && isOutdated(one)))
-            .sorted(Comparator.comparing(node -> node.role() == CatalogStatus.Part.LEADER))
+            .sorted(Comparator.comparing(node -> node.role() == CatalogStatus.RaftRole.LEADER))
             .map(CatalogStatus.Node::host)
             .toList();
     if (!before.isEmpty())
-      throw new RefusedException(
-          refusal
+      throw new BackstayException(
+          error
               .found(
                   "the catalog nodes on %s are running a different version"
                       .formatted(String.join(", ", before)))
               .next(
                   "on %s, install the new package, then run: backstay host upgrade"
                       .formatted(before.getFirst())));
-    if (group.ownNode().isPresent()
+    if (group.localNode().isPresent()
         && !nodes.isSettled(
             others.stream().map(CatalogStatus.Node::name).collect(Collectors.toSet())))
-      throw new RefusedException(
-          refusal
+      throw new BackstayException(
+          error
               .found("the catalog would lose its majority while this host's node restarts")
               .next("backstay catalog status"));
   }
 
-  private static String text(Upgraded done, boolean dryRun) {
+  private static String text(Result done, boolean dryRun) {
     List<String> lines = new ArrayList<>();
     String servers = String.join(", ", done.servers());
     if (done.servers().isEmpty())

@@ -1,6 +1,6 @@
 package io.backstay.cli.inspect;
 
-import io.backstay.diff.Stretch;
+import io.backstay.diff.DiffExtent;
 import io.backstay.wdiff.DiffRecord.Kind;
 
 /**
@@ -22,11 +22,11 @@ record DiffTotals(
     long endSector) {
   static final DiffTotals NONE = new DiffTotals(0, 0, 0, 0, 0, 0, 0, 0);
 
-  DiffTotals plus(Stretch stretch) {
-    long bytes = 512L * stretch.sectors();
-    int normals = stretch.kind() == Kind.NORMAL ? 1 : 0;
-    int allzeroes = stretch.kind() == Kind.ALLZERO ? 1 : 0;
-    int discards = stretch.kind() == Kind.DISCARD ? 1 : 0;
+  DiffTotals plus(DiffExtent diffExtent) {
+    long bytes = 512L * diffExtent.sectors();
+    int normals = diffExtent.kind() == Kind.NORMAL ? 1 : 0;
+    int allzeroes = diffExtent.kind() == Kind.ALLZERO ? 1 : 0;
+    int discards = diffExtent.kind() == Kind.DISCARD ? 1 : 0;
     return new DiffTotals(
         normal + normals,
         normalBytes + normals * bytes,
@@ -34,7 +34,7 @@ record DiffTotals(
         allzeroBytes + allzeroes * bytes,
         discard + discards,
         discardBytes + discards * bytes,
-        dataBytes + stretch.record().dataBytes(),
-        stretch.endSectors());
+        dataBytes + diffExtent.record().dataBytes(),
+        diffExtent.endSectors());
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.cli.inspect;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.MalformedDiffException;
 import io.backstay.wlog.MalformedLogException;
-import io.backstay.wlog.SuperSectors;
+import io.backstay.wlog.SuperSectorPair;
 import io.backstay.wlog.WlogHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,7 +23,8 @@ enum FileFormat {
    * @throws MalformedLogException if there is none
    */
   static FileFormat detect(ReadableByteChannel file) throws IOException {
-    ByteBuffer head = ByteBuffer.allocate(SuperSectors.HEAD_OFFSET_BYTES + SuperSectors.HEAD_BYTES);
+    ByteBuffer head =
+        ByteBuffer.allocate(SuperSectorPair.HEAD_OFFSET_BYTES + SuperSectorPair.HEAD_BYTES);
     while (head.hasRemaining() && file.read(head) >= 0) {}
     for (FileFormat format : values())
       if (format.matches(ByteBuffer.wrap(head.array()))) return format;
@@ -37,7 +38,7 @@ enum FileFormat {
         case WLOG -> WlogHeader.read(head);
         case WDIFF -> DiffHeader.read(head);
         case LOG_DEVICE ->
-            SuperSectors.read(head.position(SuperSectors.HEAD_OFFSET_BYTES)).chosen();
+            SuperSectorPair.read(head.position(SuperSectorPair.HEAD_OFFSET_BYTES)).validSector();
       }
       return true;
     } catch (MalformedLogException | MalformedDiffException e) {

@@ -1,12 +1,12 @@
 package io.backstay.cli.inspect;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.convert.DiffFile;
-import io.backstay.client.connection.Failure;
+import io.backstay.cli.convert.WdiffOpener;
+import io.backstay.client.connection.CommandError;
 import io.backstay.diff.DiffSource;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -56,11 +56,11 @@ public final class InspectCommand extends ShellCommand {
           case WDIFF -> inspectWdiff();
           case LOG_DEVICE -> inspectLogDevice();
         };
-    return findings == 0 ? 0 : Failure.EXIT_FINDINGS;
+    return findings == 0 ? 0 : CommandError.EXIT_FINDINGS;
   }
 
   /** A pipe can be read only once, and only a wlog can be inspected in a single pass. */
-  private FileFormat detectFormat() throws IOException, RefusedException {
+  private FileFormat detectFormat() throws IOException, BackstayException {
     if (isStdin() || isPipe()) return FileFormat.WLOG;
     try (FileChannel channel = open(file)) {
       return FileFormat.detect(channel);
@@ -75,37 +75,37 @@ public final class InspectCommand extends ShellCommand {
     return Files.exists(file) && ((int) Files.getAttribute(file, "unix:mode") & S_IFMT) == S_IFIFO;
   }
 
-  private long inspectWlog() throws IOException, RefusedException {
-    InspectOutput output = new InspectOutput(shell, records, "packs");
+  private long inspectWlog() throws IOException, BackstayException {
+    InspectPrinter output = new InspectPrinter(shell, records, "packs");
     try (ReadableByteChannel in = isStdin() ? Channels.newChannel(shell.in()) : open(file)) {
-      var report = WlogInspection.of(file.toString(), in, output::show);
-      output.end(report, () -> InspectText.of(report));
+      var report = WlogInspector.inspect(file.toString(), in, output::print);
+      output.printReport(report, () -> InspectFormatter.format(report));
       return report.findingsCount();
     }
   }
 
-  private long inspectWdiff() throws IOException, RefusedException {
-    InspectOutput output = new InspectOutput(shell, records, "records");
-    try (DiffSource in = DiffFile.open(file)) {
-      var report = WdiffInspection.of(file.toString(), in, output::show);
-      output.end(report, () -> InspectText.of(report));
+  private long inspectWdiff() throws IOException, BackstayException {
+    InspectPrinter output = new InspectPrinter(shell, records, "records");
+    try (DiffSource in = WdiffOpener.open(file)) {
+      var report = WdiffInspector.inspect(file.toString(), in, output::print);
+      output.printReport(report, () -> InspectFormatter.format(report));
       return report.findingsCount();
     }
   }
 
-  private long inspectLogDevice() throws IOException, RefusedException {
-    InspectOutput output = new InspectOutput(shell, records, "packs");
+  private long inspectLogDevice() throws IOException, BackstayException {
+    InspectPrinter output = new InspectPrinter(shell, records, "packs");
     try (FileChannel in = open(file)) {
-      var report = LogDeviceInspection.of(file.toString(), in, output::show);
-      output.end(report, () -> InspectText.of(report));
+      var report = LogDeviceInspector.inspect(file.toString(), in, output::print);
+      output.printReport(report, () -> InspectFormatter.format(report));
       return report.findingsCount();
     }
   }
 
-  private static FileChannel open(Path file) throws IOException, RefusedException {
+  private static FileChannel open(Path file) throws IOException, BackstayException {
     if (Files.exists(file)) return FileChannel.open(file, StandardOpenOption.READ);
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_FOUND, "the file does not exist")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_FOUND, "the file does not exist")
             .found("nothing at " + file.toAbsolutePath())
             .next("specify the path of an existing file or block device"));
   }

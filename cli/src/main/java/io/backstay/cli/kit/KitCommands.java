@@ -1,33 +1,33 @@
 package io.backstay.cli.kit;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.cli.command.LoneBucketOptions;
+import io.backstay.cli.command.ObjectStoreOptions;
 import io.backstay.cli.command.PassphraseOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.command.StoreOptions;
-import io.backstay.client.connection.Failure;
-import io.backstay.device.OwnDirectory;
+import io.backstay.cli.command.StandaloneBucketOptions;
+import io.backstay.client.connection.CommandError;
+import io.backstay.device.AtomicFiles;
+import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.device.PathHandle;
-import io.backstay.device.SmallFile;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.bucket.BucketFiles;
-import io.backstay.host.bucket.BucketSetup;
-import io.backstay.host.bucket.LoneBucket;
+import io.backstay.host.bucket.BucketAdmin;
+import io.backstay.host.bucket.BucketSettingsStore;
+import io.backstay.host.bucket.StandaloneBucket;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.GroupFiles;
-import io.backstay.host.group.KitCopies;
-import io.backstay.host.group.RemovedSince;
-import io.backstay.host.join.AuthorityMove;
-import io.backstay.host.join.CopiesElsewhere;
-import io.backstay.host.join.TakeOver;
-import io.backstay.host.kit.KeptFile;
+import io.backstay.host.group.GroupFilesChecker;
+import io.backstay.host.group.KitCopyStore;
+import io.backstay.host.group.RemovalsSinceKit;
+import io.backstay.host.join.CatalogCopyFetcher;
+import io.backstay.host.join.FirstHostPromotion;
+import io.backstay.host.join.FirstHostTakeover;
 import io.backstay.host.kit.KitKey;
+import io.backstay.host.kit.KitSourceFile;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.host.supervisor.LostCatalog;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.host.supervisor.CatalogLossHandler;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -62,9 +62,9 @@ public final class KitCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new KitCommands())
-        .addSubcommand(new Write().in(shell))
-        .addSubcommand(new ChangePassphrase().in(shell))
-        .addSubcommand(new Restore().in(shell));
+        .addSubcommand(new Write().withShell(shell))
+        .addSubcommand(new ChangePassphrase().withShell(shell))
+        .addSubcommand(new Restore().withShell(shell));
   }
 
   abstract static class Kit extends ShellCommand {
@@ -74,20 +74,22 @@ public final class KitCommands {
      * A kit from another host would be unusable, and would replace the valid one at its archives.
      */
     void requireFirstHost(String attempted, String subcommand)
-        throws IOException, RefusedException {
-      GroupFile here = shell.localGroup().read();
-      if (here.isOfFirstHost()) return;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the group's keys are stored only on the first host")
+        throws IOException, BackstayException {
+      GroupFile here = shell.localGroup().readGroupFile();
+      if (here.isFirstHost()) return;
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the group's keys are stored only on the first host")
               .attempted(attempted)
-              .next("ssh %s backstay kit %s".formatted(here.catalog().host(), subcommand)));
+              .next(
+                  "ssh %s backstay kit %s"
+                      .formatted(here.firstCatalogNode().addressHost(), subcommand)));
     }
 
     /** Returns the archives of this host that received the kit. */
     List<String> store(KitKey key, byte[] kit) throws IOException {
       // Store the key first: the supervisor overwrites any kit that does not match the stored key.
       key.write(shell.layout().directory());
-      return new KitCopies(shell.layout(), shell.time()).write(kit);
+      return new KitCopyStore(shell.layout(), shell.env()).write(kit);
     }
   }
 
@@ -99,7 +101,7 @@ public final class KitCommands {
    * @param until set only by a restore; any removal from the group after this time is undone
    * @param removed servers and volumes in the kit that have since been removed
    */
-  record Answer(
+  record Result(
       String path,
       int files,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> archives,
@@ -119,33 +121,33 @@ public final class KitCommands {
     public Integer call() throws Exception {
       requireFirstHost("write a recovery kit", "write FILE");
       if (Files.exists(file))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.NOT_EMPTY, "%s exists".formatted(file))
                 .attempted("write a recovery kit")
                 .next("choose a new file name; the older kit remains usable"));
       Path group = shell.layout().directory();
       KitKey key = passphrase.groupKey(shell, "write " + file);
-      RecoveryKit kit = RecoveryKit.of(group, shell.time().now());
-      byte[] content = kit.encrypted(key, shell.time().random());
-      try (PathHandle directory = PathHandle.directory(file.toAbsolutePath().getParent());
+      RecoveryKit kit = RecoveryKit.of(group, shell.env().now());
+      byte[] content = kit.encrypt(key, shell.env().random());
+      try (PathHandle directory = PathHandle.openDirectory(file.toAbsolutePath().getParent());
           FileChannel out = directory.createFile(file.getFileName().toString())) {
         Channels.newOutputStream(out).write(content);
         out.force(true);
         directory.sync();
       }
       List<String> archives = store(key, content);
-      Answer answer = new Answer(file.toString(), kit.files().size(), archives, null, List.of());
-      shell.output().object(answer, () -> text(answer));
+      Result result = new Result(file.toString(), kit.files().size(), archives, null, List.of());
+      shell.output().printObject(result, () -> text(result));
       return 0;
     }
 
-    private static String text(Answer answer) {
+    private static String text(Result result) {
       String kit =
           "%s contains the group's keys. Store this file on another host, and remember the passphrase"
-              .formatted(answer.path());
-      return answer.archives().isEmpty()
+              .formatted(result.path());
+      return result.archives().isEmpty()
           ? kit
-          : kit + "\ncopies: on the disks of " + String.join(", ", answer.archives());
+          : kit + "\ncopies: on the disks of " + String.join(", ", result.archives());
     }
   }
 
@@ -153,7 +155,7 @@ public final class KitCommands {
    * @param archives the archives of this host whose kit has the new passphrase
    * @param buckets the buckets that get a kit with the new passphrase
    */
-  record PassphraseChanged(List<String> archives, List<String> buckets) {}
+  record PassphraseResult(List<String> archives, List<String> buckets) {}
 
   @Command(
       name = "passphrase",
@@ -165,21 +167,21 @@ public final class KitCommands {
     public Integer call() throws Exception {
       String attempted = "change the recovery kit's passphrase";
       requireFirstHost(attempted, "passphrase");
-      List<String> buckets = new BucketFiles(shell.layout()).names();
-      Optional<BucketSetup> setup =
+      List<String> buckets = new BucketSettingsStore(shell.layout()).names();
+      Optional<BucketAdmin> setup =
           buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().buckets());
-      KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.time().random());
-      RecoveryKit kit = RecoveryKit.of(shell.layout().directory(), shell.time().now());
-      List<String> archives = store(key, kit.encrypted(key, shell.time().random()));
-      Map<String, String> missed = setup.isPresent() ? setup.get().share() : Map.of();
-      missed.forEach((archive, why) ->
-          shell.note(
-              "%s gets the new kit within an hour of its return: %s".formatted(archive, why)));
-      print(new PassphraseChanged(archives, buckets), ChangePassphrase::text);
-      return missed.isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+      KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.env().random());
+      RecoveryKit kit = RecoveryKit.of(shell.layout().directory(), shell.env().now());
+      List<String> archives = store(key, kit.encrypt(key, shell.env().random()));
+      Map<String, String> missed = setup.isPresent() ? setup.get().distributeSettings() : Map.of();
+      missed.forEach((archive, reason) ->
+          shell.printProgress(
+              "%s gets the new kit within an hour of its return: %s".formatted(archive, reason)));
+      print(new PassphraseResult(archives, buckets), ChangePassphrase::text);
+      return missed.isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
     }
 
-    private static String text(PassphraseChanged changed) {
+    private static String text(PassphraseResult changed) {
       List<String> lines =
           new ArrayList<>(
               List.of("the passphrase was changed; existing kit files keep the old one"));
@@ -211,73 +213,73 @@ public final class KitCommands {
                 + " disk (under 'servers' in the group's directory), that kit is used instead of a file.")
     private String source;
 
-    @Mixin private LoneBucketOptions bucket;
+    @Mixin private StandaloneBucketOptions bucket;
 
     /**
      * @param name the file or the bucket, for people
      * @param file empty for a bucket
      */
-    private record Opened(String name, Optional<Path> file, KitKey key, RecoveryKit kit) {}
+    private record OpenedKit(String name, Optional<Path> file, KitKey key, RecoveryKit kit) {}
 
     @Override
     public Integer call() throws Exception {
-      OwnDirectory.require(
+      DirectoryOwnerCheck.requireSecure(
           shell.layout().directory()); // The group's keys will be written to this directory.
-      Opened newest = newest();
+      OpenedKit newest = newest();
       requireSameGroup(newest.kit());
-      if (AuthorityMove.isPossible(shell.layout())) return moveAuthority(newest);
-      boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
-      boolean takesOver = TakeOver.isPossible(shell.layout());
+      if (FirstHostPromotion.isPossible(shell.layout())) return moveAuthority(newest);
+      boolean isNewPlace = !KitSourceFile.isIntact(shell.layout().groupFile());
+      boolean takesOver = FirstHostTakeover.isPossible(shell.layout());
       if (isNewPlace || takesOver)
-        new CopiesElsewhere(shell.time()).fetch(newest.kit(), newest.file(), shell.layout());
-      RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
-      RecoveryKit kit = since.outOf(newest.kit());
+        new CatalogCopyFetcher(shell.env()).fetch(newest.kit(), newest.file(), shell.layout());
+      RemovalsSinceKit since = RemovalsSinceKit.find(shell.layout(), newest.kit());
+      RecoveryKit kit = since.applyTo(newest.kit());
       int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);
       if (isNewPlace)
-        new LostCatalog(shell.layout(), GroupFile.read(shell.layout()))
-            .beginAgain(shell.time().now());
+        new CatalogLossHandler(shell.layout(), GroupFile.read(shell.layout()))
+            .forkHistory(shell.env().now());
       newest.key().write(shell.layout().directory());
-      shell.layout().make(); // A kit has no directory for the log of this command.
+      shell.layout().createDirectories(); // A kit has no directory for the log of this command.
       List<String> removed =
           Stream.concat(since.servers().stream(), since.volumes().stream()).toList();
       // In other cases the group keeps its server list, so removed servers stay removed.
       Instant until = isNewPlace || takesOver ? since.until() : null;
-      Answer answer = new Answer(newest.name(), missing, List.of(), until, removed);
-      shell.output().object(answer, () -> text(answer));
+      Result result = new Result(newest.name(), missing, List.of(), until, removed);
+      shell.output().printObject(result, () -> text(result));
       return 0;
     }
 
-    private int moveAuthority(Opened opened)
-        throws IOException, InterruptedException, RefusedException {
-      String former = GroupFile.read(shell.layout()).catalog().node();
-      AuthorityMove.Moved moved =
-          new AuthorityMove(
-                  shell.layout(), shell.localGroup().processes(), opened.kit(), shell.time())
-              .run(opened.key(), shell::note);
+    private int moveAuthority(OpenedKit opened)
+        throws IOException, InterruptedException, BackstayException {
+      String former = GroupFile.read(shell.layout()).firstCatalogNode().host();
+      FirstHostPromotion.Result result =
+          new FirstHostPromotion(
+                  shell.layout(), shell.localGroup().controller(), opened.kit(), shell.env())
+              .run(opened.key(), shell::printProgress);
       print(
-          new Answer(opened.name(), moved.files(), List.of(), null, List.of()),
+          new Result(opened.name(), result.files(), List.of(), null, List.of()),
           answer ->
               "this is now the first host, with the keys from %s%nnext: %s"
                   .formatted(
                       answer.path(),
-                      moved.hasLeader()
+                      result.hasLeader()
                           ? "backstay doctor; to replace the lost host: backstay host invite "
                               + former
                           : "the catalog has no leader; if its other hosts are lost: backstay catalog recover"));
       return 0;
     }
 
-    private static String text(Answer answer) {
+    private static String text(Result result) {
       List<String> lines = new ArrayList<>();
-      lines.add("restored %d missing files from %s".formatted(answer.files(), answer.path()));
-      if (!answer.removed().isEmpty())
+      lines.add("restored %d missing files from %s".formatted(result.files(), result.path()));
+      if (!result.removed().isEmpty())
         lines.add(
             "not restored because they have since been removed: "
-                + String.join(", ", answer.removed()));
-      if (answer.until() != null)
+                + String.join(", ", result.removed()));
+      if (result.until() != null)
         lines.add(
             "servers, volumes and approved paths that were removed after %s have reappeared; check 'backstay server list' and 'backstay volume list'"
-                .formatted(answer.until().truncatedTo(ChronoUnit.SECONDS)));
+                .formatted(result.until().truncatedTo(ChronoUnit.SECONDS)));
       lines.add("next: backstay recover run");
       return String.join(System.lineSeparator(), lines);
     }
@@ -286,62 +288,65 @@ public final class KitCommands {
     private int restoreFiles(RecoveryKit kit, boolean isNewPlace) throws IOException {
       Path group = shell.layout().directory();
       if (isNewPlace) return kit.restore(group).size();
-      return kit.restore(group, new GroupFiles(shell.layout()).missing()).size();
+      return kit.restore(group, new GroupFilesChecker(shell.layout()).missingRequiredFiles())
+          .size();
     }
 
     private int takeOver(RecoveryKit kit, KitKey key)
-        throws IOException, InterruptedException, RefusedException {
+        throws IOException, InterruptedException, BackstayException {
       LocalGroup group = shell.localGroup();
-      return new TakeOver(shell.layout(), group.processes(), kit, shell.time())
-          .run(key, group.connection(), shell::note);
+      return new FirstHostTakeover(shell.layout(), group.controller(), kit, shell.env())
+          .run(key, group.connection(), shell::printProgress);
     }
 
-    private void requireSameGroup(RecoveryKit kit) throws IOException, RefusedException {
-      if (!KeptFile.isWhole(shell.layout().groupFile())) return;
+    private void requireSameGroup(RecoveryKit kit) throws IOException, BackstayException {
+      if (!KitSourceFile.isIntact(shell.layout().groupFile())) return;
       String here = GroupFile.read(shell.layout()).group();
-      if (kit.group().equals(here)) return;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_GROUP, "the recovery kit belongs to another group")
+      if (kit.groupId().equals(here)) return;
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_GROUP, "the recovery kit belongs to another group")
               .attempted("restore the files of " + shell.layout().directory())
               .found(
-                  "a kit for %s, but this directory contains group %s".formatted(kit.group(), here))
+                  "a kit for %s, but this directory contains group %s"
+                      .formatted(kit.groupId(), here))
               .next("use the kit for this group, or choose another directory with --dir"));
     }
 
-    private Opened fromBucket() throws IOException, RefusedException {
-      try (LoneBucket opened = bucket.open(shell, source, passphrase)) {
-        LoneBucket.Kit kit = opened.kit();
-        return new Opened(source, Optional.empty(), kit.key(), kit.content());
+    private OpenedKit fromBucket() throws IOException, BackstayException {
+      try (StandaloneBucket opened = bucket.open(shell, source, passphrase)) {
+        StandaloneBucket.OpenedKit kit = opened.kit();
+        return new OpenedKit(source, Optional.empty(), kit.key(), kit.content());
       }
     }
 
-    private Opened newest() throws IOException, RefusedException {
-      if (source != null && StoreOptions.isAddress(source)) return fromBucket();
+    private OpenedKit newest() throws IOException, BackstayException {
+      if (source != null && ObjectStoreOptions.isBucketUrl(source)) return fromBucket();
       Path file = source == null ? null : Path.of(source);
-      List<Path> files = new ArrayList<>(KitCopies.files(shell.layout()));
+      List<Path> files = new ArrayList<>(KitCopyStore.files(shell.layout()));
       if (file != null) files.addFirst(file);
       if (files.isEmpty())
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "no recovery kit was found")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "no recovery kit was found")
                 .attempted("find a recovery kit on an archive's disk")
-                .found("none in %s/*".formatted(shell.layout().servers()))
+                .found("none in %s/*".formatted(shell.layout().serversDirectory()))
                 .next(
                     "mount an archive's disk there, or specify the kit file: backstay kit"
                         + " restore FILE"));
       char[] typed = passphrase.read(shell, "read " + files.getFirst());
-      List<Opened> opened = new ArrayList<>();
-      Optional<RefusedException> refused = Optional.empty();
+      List<OpenedKit> opened = new ArrayList<>();
+      Optional<BackstayException> refused = Optional.empty();
       for (Path one : files) {
         try {
-          byte[] content = SmallFile.read(one.equals(file) ? one.toRealPath() : one);
-          KitKey key = RecoveryKit.key(content, typed);
-          Opened candidate =
-              new Opened(
-                  one.toString(), Optional.of(one), key, RecoveryKit.decrypted(content, key));
+          byte[] content = AtomicFiles.read(one.equals(file) ? one.toRealPath() : one);
+          KitKey key = RecoveryKit.deriveKey(content, typed);
+          OpenedKit candidate =
+              new OpenedKit(
+                  one.toString(), Optional.of(one), key, RecoveryKit.decrypt(content, key));
           boolean isSameGroup =
-              opened.isEmpty() || candidate.kit().group().equals(opened.getFirst().kit().group());
+              opened.isEmpty()
+                  || candidate.kit().groupId().equals(opened.getFirst().kit().groupId());
           if (isSameGroup) opened.add(candidate);
-        } catch (RefusedException e) {
+        } catch (BackstayException e) {
           // If the user specified this kit, do not fall back: other kits may belong to another
           // group.
           if (one.equals(file)) throw e;
@@ -349,7 +354,7 @@ public final class KitCommands {
         }
       }
       return opened.stream()
-          .max(Comparator.comparing(one -> one.kit().made()))
+          .max(Comparator.comparing(one -> one.kit().createdAt()))
           .orElseThrow(refused::orElseThrow);
     }
   }

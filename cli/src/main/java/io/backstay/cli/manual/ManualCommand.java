@@ -38,7 +38,7 @@ public final class ManualCommand implements Callable<Integer> {
     this.commands = commands;
   }
 
-  record Written(Path directory, List<String> pages) {}
+  record Result(Path directory, List<String> pages) {}
 
   @Override
   public Integer call() throws IOException {
@@ -47,16 +47,16 @@ public final class ManualCommand implements Callable<Integer> {
     write(commands.get(), pages);
     shell
         .output()
-        .object(
-            new Written(directory, pages),
+        .printObject(
+            new Result(directory, pages),
             () -> "wrote %d manual pages to %s".formatted(pages.size(), directory));
     return 0;
   }
 
   private void write(CommandLine command, List<String> pages) throws IOException {
     ManualPage page = new ManualPage(command);
-    Files.writeString(directory.resolve(page.fileName()), page.text());
+    Files.writeString(directory.resolve(page.fileName()), page.render());
     pages.add(page.fileName());
-    for (CommandLine below : ManualPage.shown(command)) write(below, pages);
+    for (CommandLine below : ManualPage.visibleSubcommands(command)) write(below, pages);
   }
 }

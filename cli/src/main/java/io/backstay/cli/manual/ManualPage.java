@@ -25,7 +25,7 @@ final class ManualPage {
     return name + ".1";
   }
 
-  String text() {
+  String render() {
     UsageMessageSpec help = command.usageMessage();
     String description = String.join(" ", help.description());
     StringBuilder page = new StringBuilder();
@@ -39,14 +39,14 @@ final class ManualPage {
     section(
         page,
         "COMMANDS",
-        shown(command.commandLine()).stream()
+        visibleSubcommands(command.commandLine()).stream()
             .map(below -> entry(below.getCommandSpec()))
             .collect(Collectors.joining()));
     if (help.footer().length > 0) section(page, "EXAMPLES", verbatim(List.of(help.footer())));
     return page.toString();
   }
 
-  static List<CommandLine> shown(CommandLine command) {
+  static List<CommandLine> visibleSubcommands(CommandLine command) {
     return command.getSubcommands().values().stream()
         .filter(below -> !below.getCommandSpec().usageMessage().hidden())
         .toList();

@@ -2,14 +2,14 @@ package io.backstay.cli.notify;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.host.group.ActiveRole;
+import io.backstay.host.group.ActiveHostStatus;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.notify.Notification;
 import io.backstay.host.notify.Notifier;
 import io.backstay.host.notify.NotifySettings;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Optional;
@@ -36,20 +36,20 @@ public final class NotifyCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new NotifyCommands())
-        .addSubcommand(new Set().in(shell))
-        .addSubcommand(new Show().in(shell))
-        .addSubcommand(new Test().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new Send().in(shell));
+        .addSubcommand(new Set().withShell(shell))
+        .addSubcommand(new Show().withShell(shell))
+        .addSubcommand(new Test().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new Send().withShell(shell));
   }
 
-  private static int answer(Shell shell, NotifySettings settings) {
+  private static int printSettings(Shell shell, NotifySettings settings) {
     shell
         .output()
-        .object(
+        .printObject(
             settings,
             () ->
-                settings.equals(NotifySettings.NOBODY)
+                settings.equals(NotifySettings.NONE)
                     ? "notifications are off; to turn them on, see: backstay notify set" + " --help"
                     : Stream.of(
                             settings.command().map("command: "::concat),
@@ -86,20 +86,20 @@ public final class NotifyCommands {
     @Override
     public Integer call() throws Exception {
       if (command == null && webhook == null)
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "no recipient was specified")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "no recipient was specified")
                 .attempted("set notifications")
                 .next("specify --command or --webhook"));
       if (webhook != null && !webhook.matches("https?://[^\\s]+"))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "'%s' is not a valid web URL".formatted(webhook))
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.BAD_INPUT, "'%s' is not a valid web URL".formatted(webhook))
                 .attempted("set notifications")
                 .next("specify a URL such as https://chat.example.com/hooks/x"));
       shell.group();
       NotifySettings settings =
           new NotifySettings(Optional.ofNullable(command), Optional.ofNullable(webhook));
       settings.write(shell.layout());
-      return answer(shell, settings);
+      return printSettings(shell, settings);
     }
   }
 
@@ -110,7 +110,7 @@ public final class NotifyCommands {
   static final class Show extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      return answer(shell, NotifySettings.read(shell.layout()));
+      return printSettings(shell, NotifySettings.read(shell.layout()));
     }
   }
 
@@ -121,10 +121,10 @@ public final class NotifyCommands {
   static final class Test extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = shell.localGroup().read();
+      GroupFile group = shell.localGroup().readGroupFile();
       NotifySettings settings = NotifySettings.read(shell.layout());
-      settings.send(Notification.test(group.group(), shell.time().now()));
-      return answer(shell, settings);
+      settings.send(Notification.ofTest(group.group(), shell.env().now()));
+      return printSettings(shell, settings);
     }
   }
 
@@ -135,8 +135,8 @@ public final class NotifyCommands {
   static final class Remove extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      Files.deleteIfExists(shell.layout().notifications());
-      return answer(shell, NotifySettings.NOBODY);
+      Files.deleteIfExists(shell.layout().notifySettingsFile());
+      return printSettings(shell, NotifySettings.NONE);
     }
   }
 
@@ -147,21 +147,21 @@ public final class NotifyCommands {
   static final class Send extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = shell.localGroup().read();
+      GroupFile group = shell.localGroup().readGroupFile();
       new Notifier(
               shell.layout(),
               group.group(),
               NotifySettings.read(shell.layout()),
-              shell.time(),
-              () -> shell.localGroup().diagnose(Optional.empty()).report(Optional.empty()))
-          .run(isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_TOLD);
+              shell.env(),
+              () -> shell.localGroup().diagnose(Optional.empty()).toReport(Optional.empty()))
+          .run(isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_NOTIFIED);
       return 0;
     }
 
     /** The active host notifies, and so does each host that reaches no leader (rules N7, C14). */
     private boolean isResponsible(GroupFile group) throws IOException, InterruptedException {
-      return ActiveRole.read(shell.layout(), group).isHere()
-          || !shell.localGroup().client(group).servers().catalogAnswers();
+      return ActiveHostStatus.read(shell.layout(), group).isThisHostActive()
+          || !shell.localGroup().client(group).servers().isCatalogReachable();
     }
   }
 }

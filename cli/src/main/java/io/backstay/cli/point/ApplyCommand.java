@@ -3,7 +3,7 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.retention.ApplyWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -26,14 +26,15 @@ public final class ApplyCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    WhichPoint which = point.which(shell);
-    which.requireNamed();
-    ChosenPoint chosen = shell.client().points().findAt(volume, which, options.archive.name());
+    PointSelector which = point.selector(shell);
+    which.requireSpecified();
+    ChosenPoint chosen =
+        shell.client().points().findInArchive(volume, which, options.archive.name());
     long gid = chosen.point().gid();
-    shell.note("up to " + chosen.words());
+    shell.printProgress("up to " + chosen.description());
     // Pass the gid, so that exactly the points that the user confirmed are removed.
     var input = new ApplyWorkflow.Input(volume, gid, null, null, null, options.archive.name());
-    return options.run(
+    return options.confirmAndRun(
         shell, new Work.Apply(gid, Optional.empty()), input, "all points before gid " + gid);
   }
 }

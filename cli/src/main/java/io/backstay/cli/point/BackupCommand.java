@@ -1,10 +1,10 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.AtOnce;
+import io.backstay.cli.command.ConcurrencyOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
-import io.backstay.model.RefusedException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
@@ -38,15 +38,15 @@ public class BackupCommand extends ShellCommand {
   private List<String> volumes = List.of();
 
   @Mixin BackupOptions options;
-  @Mixin private AtOnce atOnce;
+  @Mixin private ConcurrencyOption concurrencyOption;
   @Spec private CommandSpec spec;
 
   private BackupCommand() {}
 
   public static CommandLine of(Shell shell) {
-    return new CommandLine(new BackupCommand().in(shell))
-        .addSubcommand(new Full().in(shell))
-        .addSubcommand(new Hash().in(shell));
+    return new CommandLine(new BackupCommand().withShell(shell))
+        .addSubcommand(new Full().withShell(shell))
+        .addSubcommand(new Hash().withShell(shell));
   }
 
   @Override
@@ -56,13 +56,14 @@ public class BackupCommand extends ShellCommand {
           "specify a volume: %s NAME".formatted(spec.qualifiedName()));
     requireKindFirst();
     String names = String.join(",", volumes);
-    if (!Names.isSeveral(names)) return run(input(names), options.stay());
+    if (!Names.canMatchMany(names)) return run(input(names), options.waitMode());
     Map<String, Object> with = new TreeMap<>();
     if (options.rateLimit.rate() != null) with.put("rateLimit", options.rateLimit.rate());
     if (options.archive.name() != null) with.put("archive", options.archive.name());
     return run(
-        new ForEachVolumeWorkflow.Input(names, batchType(), with, atOnce.number().orElse(null)),
-        options.stay());
+        new ForEachVolumeWorkflow.Input(
+            names, batchType(), with, concurrencyOption.limit().orElse(null)),
+        options.waitMode());
   }
 
   /** Names and options before the subcommand would otherwise be ignored. */
@@ -74,10 +75,10 @@ public class BackupCommand extends ShellCommand {
           "names and options must follow '%s'".formatted(spec.name()));
   }
 
-  RunInput<?> input(String volume) throws RefusedException, IOException, InterruptedException {
+  RunInput<?> input(String volume) throws BackstayException, IOException, InterruptedException {
     var hash =
         new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
-    return shell.client().points().of(volume, options.archive.name()).isEmpty()
+    return shell.client().points().browse(volume, options.archive.name()).isEmpty()
         ? new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name())
         : hash;
   }

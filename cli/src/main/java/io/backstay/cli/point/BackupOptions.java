@@ -13,7 +13,7 @@ final class BackupOptions {
 
   @Mixin ArchiveOption archive;
 
-  RunPrinter.Stay stay() {
+  RunPrinter.WaitMode waitMode() {
     return detach.stay();
   }
 }

@@ -1,22 +1,22 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOption;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.GroupClient;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.point.ExportClient;
-import io.backstay.client.point.FoundPoint;
-import io.backstay.client.server.UsedDisks;
+import io.backstay.client.point.LocatedPoint;
+import io.backstay.client.server.DisksInUse;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.wire.UnreachableException;
@@ -42,12 +42,12 @@ public final class ExportCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ExportCommands())
-        .addSubcommand(new Open().in(shell))
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Close().in(shell));
+        .addSubcommand(new Open().withShell(shell))
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Close().withShell(shell));
   }
 
-  record Closed(String volume, String name, String archive) {}
+  record CloseResult(String volume, String name, String archive) {}
 
   @Command(
       name = "open",
@@ -80,25 +80,25 @@ public final class ExportCommands {
 
     @Override
     public Integer call() throws Exception {
-      FoundPoint found = point.find(shell, volume, archive.name());
-      ExportClient.Opened opened = shell.client().exports().open(found, name, writable);
+      LocatedPoint found = point.find(shell, volume, archive.name());
+      ExportClient.OpenResult opened = shell.client().exports().open(found, name, writable);
       String note = elsewhere(opened, shell.group());
       print(opened, _ -> text(opened, found.chosen()) + note);
-      return opened.trouble().isPresent() ? Failure.EXIT_FAILED : 0;
+      return opened.error().isPresent() ? CommandError.EXIT_FAILED : 0;
     }
 
-    private static String text(ExportClient.Opened opened, ChosenPoint chosen) {
+    private static String text(ExportClient.OpenResult opened, ChosenPoint chosen) {
       return "%s: %s%n%s"
           .formatted(
               opened.name(),
-              Quantity.times(chosen.words()),
+              UnitFormat.localizeTimes(chosen.description()),
               opened
                   .nbdUri()
-                  .orElse("not served: " + opened.trouble().orElse("the archive gave no reason")));
+                  .orElse("not served: " + opened.error().orElse("the archive gave no reason")));
     }
 
-    private static String elsewhere(ExportClient.Opened opened, GroupFile group) {
-      return group.has(opened.archive())
+    private static String elsewhere(ExportClient.OpenResult opened, GroupFile group) {
+      return group.hasServer(opened.archive())
               || opened.nbdUri().filter(uri -> uri.startsWith("nbd+unix:")).isEmpty()
           ? ""
           : "%nthis socket is on host %s and can be used only there".formatted(opened.host());
@@ -118,31 +118,31 @@ public final class ExportCommands {
     @Override
     public Integer call() throws Exception {
       GroupClient client = shell.client();
-      Partial<List<ExportClient.Open>> open =
+      PartialResult<List<ExportClient.ExportSummary>> open =
           client.exports().list(Optional.ofNullable(volume), archive.name());
       Map<String, String> hosts =
-          client.servers().all().stream()
-              .collect(Collectors.toMap(ServerRecord::name, ServerRecord::node));
+          client.servers().list().stream()
+              .collect(Collectors.toMap(ServerRecord::name, ServerRecord::host));
       return print(
           open,
           all -> table(all, hosts),
           "list the exports of " + (volume == null ? "the group" : volume));
     }
 
-    private static String table(List<ExportClient.Open> open, Map<String, String> hosts) {
+    private static String table(List<ExportClient.ExportSummary> open, Map<String, String> hosts) {
       if (open.isEmpty()) return "no exports";
       Table table =
           new Table("export", "volume", "gid", "writable", "archive", "host", "since", "nbd");
-      for (ExportClient.Open one : open) {
-        table.row(
+      for (ExportClient.ExportSummary one : open) {
+        table.addRow(
             one.name(),
             one.volume(),
             one.gid(),
             one.writable() ? "yes" : "no",
             one.archive(),
             hosts.get(one.archive()),
-            Quantity.time(one.since()),
-            one.trouble().or(one::nbdUri).orElse(null));
+            UnitFormat.time(one.since()),
+            one.error().or(one::nbdUri).orElse(null));
       }
       return table.toString();
     }
@@ -176,36 +176,41 @@ public final class ExportCommands {
     @Override
     public Integer call() throws Exception {
       shell.client().volumes().record(volume);
-      long until = shell.time().nanos() + CLOSE_WITHIN.toNanos();
+      long until = shell.env().nanoTime() + CLOSE_WITHIN.toNanos();
       for (boolean isRetry = false; ; isRetry = true) {
         try {
-          return close(new Confirmation(shell));
+          return close(new ConfirmationPrompt(shell));
         } catch (UnreachableException e) {
-          if (shell.time().nanos() - until > 0) throw e;
-        } catch (RefusedException e) {
-          if (e.refusal().code() != RefusalCode.UNREACHABLE || shell.time().nanos() - until > 0)
+          if (shell.env().nanoTime() - until > 0) throw e;
+        } catch (BackstayException e) {
+          if (e.error().code() != ErrorCode.UNREACHABLE || shell.env().nanoTime() - until > 0)
             throw e;
         }
         if (!isRetry)
           shell
               .output()
-              .say(
+              .printMessage(
                   "backstay: an archive does not answer; retrying for up to %d s"
                       .formatted(CLOSE_WITHIN.toSeconds()));
-        shell.time().sleep(TRY_EVERY);
+        shell.env().sleep(TRY_EVERY);
       }
     }
 
-    private int close(Confirmation consent)
-        throws RefusedException, IOException, InterruptedException {
+    private int close(ConfirmationPrompt consent)
+        throws BackstayException, IOException, InterruptedException {
       ExportClient exports = shell.client().exports();
-      ExportClient.Open open = exports.find(volume, name, archive.name());
-      String disk = "the export %s of %s".formatted(open.name(), volume);
-      if (!yes.isSet()) consent.disconnect(UsedDisks.of(disk, open.clients()), "close " + disk);
-      if (!yes.isSet() && open.writable()) consent.ask(volume, "the changes in " + disk);
-      exports.close(open.archive(), volume, open.name());
-      Closed closed = new Closed(volume, open.name(), open.archive());
-      shell.output().object(closed, () -> "%s: export %s is closed".formatted(volume, open.name()));
+      ExportClient.ExportSummary exportSummary = exports.find(volume, name, archive.name());
+      String disk = "the export %s of %s".formatted(exportSummary.name(), volume);
+      if (!yes.isSet())
+        consent.confirmDisconnect(DisksInUse.of(disk, exportSummary.clients()), "close " + disk);
+      if (!yes.isSet() && exportSummary.writable())
+        consent.confirm(volume, "the changes in " + disk);
+      exports.close(exportSummary.archive(), volume, exportSummary.name());
+      CloseResult closed = new CloseResult(volume, exportSummary.name(), exportSummary.archive());
+      shell
+          .output()
+          .printObject(
+              closed, () -> "%s: export %s is closed".formatted(volume, exportSummary.name()));
       return 0;
     }
   }

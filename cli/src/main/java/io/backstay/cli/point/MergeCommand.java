@@ -36,6 +36,7 @@ public final class MergeCommand extends VolumeCommand {
     long toGid = gids[1];
     var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive.name());
     Work work = new Work.Merge(fromGid, toGid, Optional.empty());
-    return options.run(shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
+    return options.confirmAndRun(
+        shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
   }
 }

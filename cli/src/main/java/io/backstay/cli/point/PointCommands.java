@@ -1,14 +1,14 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOrBucketOption;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Output;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.point.ArchivePoints;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.point.PointBrowser;
 import io.backstay.model.Point;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.workflow.retention.DeletePointWorkflow;
@@ -31,17 +31,18 @@ public final class PointCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new PointCommands())
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Delete().in(shell))
-        .addSubcommand(new Undelete().in(shell));
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Delete().withShell(shell))
+        .addSubcommand(new Undelete().withShell(shell));
   }
 
   public static String table(List<Point> points) {
     if (points.isEmpty()) return "no restorable points";
     boolean dirty = points.stream().anyMatch(point -> !point.clean());
-    Set<Point.Proof> usual = EnumSet.of(Point.Proof.FROZEN, Point.Proof.UNCHANGED);
+    Set<Point.ConsistencyProof> usual =
+        EnumSet.of(Point.ConsistencyProof.FROZEN, Point.ConsistencyProof.UNCHANGED);
     boolean proofs = points.stream().anyMatch(point -> !usual.contains(point.proof()));
-    boolean doubts = points.stream().anyMatch(point -> point.doubt().isPresent());
+    boolean timeRanges = points.stream().anyMatch(point -> point.timeRange().isPresent());
     boolean locks = points.stream().anyMatch(point -> point.lockedUntil().isPresent());
     Table table =
         new Table(
@@ -53,20 +54,20 @@ public final class PointCommands {
             "stored",
             dirty ? "clean" : "",
             proofs ? "proof" : "",
-            doubts ? "time in doubt" : "",
+            timeRanges ? "time in doubt" : "",
             locks ? "locked until" : "");
     for (Point point : points) {
-      table.row(
+      table.addRow(
           point.gid(),
-          Quantity.time(point.time()),
+          UnitFormat.time(point.time()),
           point.label().orElse(null),
           point.explicit() ? "yes" : "no",
-          Quantity.bytes(point.sizeBytes()),
-          Quantity.bytes(point.storedBytes()),
+          UnitFormat.bytes(point.sizeBytes()),
+          UnitFormat.bytes(point.storedBytes()),
           dirty ? point.clean() ? "yes" : "no" : "",
-          proofs ? point.proof().word() : "",
-          point.doubt().map(PointCommands::words).orElse(doubts ? null : ""),
-          point.lockedUntil().map(Quantity::time).orElse(locks ? null : ""));
+          proofs ? point.proof().externalName() : "",
+          point.timeRange().map(PointCommands::formatTimeRange).orElse(timeRanges ? null : ""),
+          point.lockedUntil().map(UnitFormat::time).orElse(locks ? null : ""));
     }
     return table.toString();
   }
@@ -75,8 +76,9 @@ public final class PointCommands {
    * The interval in which the point was created. The exact time is unknown, because the storage
    * server's clock was adjusted during that period.
    */
-  private static String words(Point.Doubt doubt) {
-    return "%s to %s".formatted(Quantity.time(doubt.earliest()), Quantity.time(doubt.latest()));
+  private static String formatTimeRange(Point.TimeRange timeRange) {
+    return "%s to %s"
+        .formatted(UnitFormat.time(timeRange.earliest()), UnitFormat.time(timeRange.latest()));
   }
 
   @Command(
@@ -104,19 +106,19 @@ public final class PointCommands {
     public Integer call() throws Exception {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
-      ArchivePoints from = shell.client().points().ofCopy(volume, archive.name());
-      List<String> aside = from.setAsideNames();
-      ListPoints.Only which = snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY;
-      Output.Pages<Point> pages = shell.output().new Pages<>(PointCommands::table);
-      if (last == null) from.forEachPage(which, pages::add);
-      else pages.add(from.newest(last, which));
-      pages.end(also(from.archive(), aside));
+      PointBrowser from = shell.client().points().browseArchiveOrBucket(volume, archive.name());
+      List<String> quarantined = from.quarantinedNames();
+      ListPoints.Filter which = snapshots ? ListPoints.Filter.EXPLICIT : ListPoints.Filter.ANY;
+      Output.PagePrinter<Point> pages = shell.output().new PagePrinter<>(PointCommands::table);
+      if (last == null) from.forEachPage(which, pages::printPage);
+      else pages.printPage(from.listNewest(last, which));
+      pages.finish(quarantineNote(from.archive(), quarantined));
       return 0;
     }
 
     /** Lists quarantined copies whose history diverged; each has its own points (rule J4). */
-    private static String also(String archive, List<String> aside) {
-      return aside.stream()
+    private static String quarantineNote(String archive, List<String> quarantined) {
+      return quarantined.stream()
           .map(name ->
               "quarantined copy with diverged data; to list its points: backstay point list %1$s --archive %2$s (to delete it: backstay volume delete %1$s)"
                   .formatted(name, archive))
@@ -146,7 +148,8 @@ public final class PointCommands {
       var input = new DeletePointWorkflow.Input(volume, gid);
       shell.client().runs().requireAvailable();
       if (!yes.isSet())
-        new Confirmation(shell).ask(volume, "the point with gid %d of %s".formatted(gid, volume));
+        new ConfirmationPrompt(shell)
+            .confirm(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
     }
   }

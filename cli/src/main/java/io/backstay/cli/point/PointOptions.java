@@ -1,11 +1,11 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.LocalTime;
-import io.backstay.client.point.FoundPoint;
-import io.backstay.model.RefusedException;
+import io.backstay.cli.terminal.LocalTimeFormat;
+import io.backstay.client.point.LocatedPoint;
+import io.backstay.model.BackstayException;
 import io.backstay.policy.PointSource;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 import java.time.Instant;
 import picocli.CommandLine.ArgGroup;
@@ -14,9 +14,9 @@ import picocli.CommandLine.Option;
 /** Options shared by all commands that select a point. */
 public final class PointOptions {
 
-  @ArgGroup private Which which = new Which();
+  @ArgGroup private SelectorOptions selector = new SelectorOptions();
 
-  static final class Which {
+  static final class SelectorOptions {
     @Option(names = "--gid", paramLabel = "G", description = "The point with this generation id.")
     private Long gid;
 
@@ -44,23 +44,28 @@ public final class PointOptions {
   /**
    * @throws IllegalArgumentException with a message that explains the valid values
    */
-  public WhichPoint which(Shell shell) {
+  public PointSelector selector(Shell shell) {
     Instant moment =
-        which.at == null ? null : LocalTime.ofThisMachine().read(which.at, shell.time().now());
-    return new WhichPoint(which.gid, moment, which.label, maxGap);
+        selector.at == null
+            ? null
+            : LocalTimeFormat.systemDefault().parse(selector.at, shell.env().now());
+    return new PointSelector(selector.gid, moment, selector.label, maxGap);
   }
 
-  boolean isGiven() {
-    return which.gid != null || which.at != null || which.label != null || maxGap != null;
+  boolean isSpecified() {
+    return selector.gid != null || selector.at != null || selector.label != null || maxGap != null;
   }
 
   /** Finds the point; warns if an archive other than the chosen one may have a newer point. */
-  public FoundPoint find(Shell shell, String volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    WhichPoint wanted = which(shell);
-    FoundPoint found = shell.client().points().find(volume, wanted, archive);
-    found.source().newer().ifPresent(newer -> shell.note(newer.words()));
-    found.source().away().ifPresent(primary -> shell.note(PointSource.words(primary)));
+  public LocatedPoint find(Shell shell, String volume, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    PointSelector wanted = selector(shell);
+    LocatedPoint found = shell.client().points().find(volume, wanted, archive);
+    found.source().newer().ifPresent(newer -> shell.printProgress(newer.description()));
+    found
+        .source()
+        .unreachable()
+        .ifPresent(primary -> shell.printProgress(PointSource.unreachableWarning(primary)));
     return found;
   }
 }

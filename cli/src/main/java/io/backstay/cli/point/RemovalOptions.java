@@ -1,7 +1,7 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOption;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
@@ -9,7 +9,7 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.point.RemovalPreview;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
 import io.backstay.workflow.core.RunInput;
 import java.io.IOException;
@@ -22,7 +22,7 @@ final class RemovalOptions {
 
   @Mixin private DryRunOption dryRun;
 
-  @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
+  @Option(names = "--list-from", paramLabel = "G", description = RemovalFormatter.LIST_FROM)
   private long listFrom;
 
   @Mixin private YesOption yes;
@@ -34,19 +34,19 @@ final class RemovalOptions {
    *
    * @param which describes the points in the prompt, such as "all before gid 7"
    */
-  int run(Shell shell, Work work, RunInput<?> input, String which)
-      throws RefusedException, IOException, InterruptedException {
+  int confirmAndRun(Shell shell, Work work, RunInput<?> input, String which)
+      throws BackstayException, IOException, InterruptedException {
     GroupClient client = shell.client();
     RemovalPreview removal =
         client.points().previewRemoval(input.volume(), archive.name(), work, listFrom);
     if (dryRun.isSet()) {
-      shell.output().object(removal, new RemovalText(removal)::text);
+      shell.output().printObject(removal, new RemovalFormatter(removal)::format);
       return 0;
     }
-    shell.output().say(new RemovalText(removal).text());
+    shell.output().printMessage(new RemovalFormatter(removal).format());
     if (!yes.isSet())
-      new Confirmation(shell)
-          .ask(
+      new ConfirmationPrompt(shell)
+          .confirm(
               removal.volume(),
               "%d points of %s on %s, %s"
                   .formatted(

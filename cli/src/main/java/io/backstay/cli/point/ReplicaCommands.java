@@ -22,7 +22,7 @@ public final class ReplicaCommands {
   private ReplicaCommands() {}
 
   public static CommandLine of(Shell shell) {
-    return new CommandLine(new ReplicaCommands()).addSubcommand(new Promote().in(shell));
+    return new CommandLine(new ReplicaCommands()).addSubcommand(new Promote().withShell(shell));
   }
 
   @Command(

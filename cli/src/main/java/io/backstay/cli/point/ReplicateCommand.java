@@ -1,7 +1,7 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.DownloadNote;
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.DownloadNotice;
+import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import picocli.CommandLine.Command;
@@ -42,7 +42,7 @@ public final class ReplicateCommand extends VolumeCommand {
   @Option(
       names = "--seed",
       paramLabel = "[NODE:]PATH",
-      converter = ServerPath.class,
+      converter = ServerPathConverter.class,
       description =
           "A file or device that already contains most of the volume, such as a restored copy"
               + " on a shipped disk. Must be on the destination archive's host. Only the"
@@ -73,8 +73,8 @@ public final class ReplicateCommand extends VolumeCommand {
             startAt,
             seed,
             merge ? true : null,
-            point.isGiven() ? point.which(shell) : null);
-    new DownloadNote(shell).before(volume, options.archive.name(), input.which());
-    return run(input, options.stay());
+            point.isSpecified() ? point.selector(shell) : null);
+    new DownloadNotice(shell).printEstimate(volume, options.archive.name(), input.pointSelector());
+    return run(input, options.waitMode());
   }
 }

@@ -1,32 +1,32 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOption;
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.OwnMount;
 import io.backstay.cli.command.RateLimitOption;
-import io.backstay.cli.command.ResultTexts;
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.ResultFormatter;
+import io.backstay.cli.command.ServerPathConverter;
+import io.backstay.cli.command.UnmountCheck;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.cli.convert.FileProgress;
-import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.cli.convert.FileProgressPrinter;
 import io.backstay.client.connection.NoOperatorKeyException;
-import io.backstay.client.file.ImageFile;
+import io.backstay.client.connection.PreconditionErrors;
+import io.backstay.client.file.ImageFileWriter;
 import io.backstay.client.point.DirectRestore;
-import io.backstay.client.point.InPlaceEffect;
-import io.backstay.client.point.RestoreEffect;
-import io.backstay.client.run.Completed;
+import io.backstay.client.point.InPlaceRestorePreview;
+import io.backstay.client.point.RestorePreview;
+import io.backstay.client.run.CompletedRun;
 import io.backstay.host.attach.LocalAttachment;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
@@ -60,14 +60,14 @@ public final class RestoreCommand extends VolumeCommand {
   @Mixin private PointOptions point;
 
   @ArgGroup(multiplicity = "1")
-  private Where where;
+  private DestinationOptions destination;
 
   /** Exactly one of these options is required. */
-  static final class Where {
+  static final class DestinationOptions {
     @Option(
         names = "--to",
         paramLabel = "[NODE:]PATH",
-        converter = ServerPath.class,
+        converter = ServerPathConverter.class,
         description =
             "Target file or block device: a path on this host, or NODE:/path on another host.")
     private String to;
@@ -109,23 +109,25 @@ public final class RestoreCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    WhichPoint which =
-        point.which(shell); // Evaluated only once, so that "now" means the same moment everywhere.
-    if (direct && (where.inPlace || detach.isSet()))
+    PointSelector which =
+        point.selector(
+            shell); // Evaluated only once, so that "now" means the same moment everywhere.
+    if (direct && (destination.inPlace || detach.isSet()))
       throw new IllegalArgumentException("--direct cannot be combined with --in-place or --detach");
-    if (where.inPlace) return inPlace(which);
+    if (destination.inPlace) return restoreInPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
-    input(which, where.to); // Validates the options.
-    if (shell.group().isOfOperator() && where.to.startsWith("/")) return toThisMachine(which);
-    String to = shell.group().place(where.to);
-    if (!dryRun.isSet() && !detach.isSet() && (direct || isWithoutRuns()))
-      return withoutRun(which, to);
+    input(which, destination.to); // Validates the options.
+    if (shell.group().isOperatorHost() && destination.to.startsWith("/"))
+      return restoreToThisHost(which);
+    String to = shell.group().qualifyPath(destination.to);
+    if (!dryRun.isSet() && !detach.isSet() && (direct || isDirectRestore()))
+      return restoreDirectly(which, to);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) {
       preview(
           shell
               .client()
               .points()
-              .previewRestore(volume, which, archive.name(), Place.parse("target", to)),
+              .previewRestore(volume, which, archive.name(), HostPath.parse("target", to)),
           to);
       if (dryRun.isSet()) return 0;
     }
@@ -133,86 +135,93 @@ public final class RestoreCommand extends VolumeCommand {
   }
 
   /** Whether no run can be started, because Temporal or its host is down. */
-  private boolean isWithoutRuns() throws RefusedException, IOException, InterruptedException {
+  private boolean isDirectRestore() throws BackstayException, IOException, InterruptedException {
     try {
       shell.client().runs().requireAvailable();
       return false;
     } catch (UnreachableException e) {
       // While the first host is alive, it is the better place for a restore.
-      boolean isElsewhere =
+      boolean isRemote =
           e.getCause() instanceof NoOperatorKeyException && !shell.localGroup().isFirstHostLost();
-      if (isElsewhere) throw e;
+      if (isRemote) throw e;
       return true;
     }
   }
 
   /** Restores straight from an archive (rule C18). */
-  private int withoutRun(WhichPoint which, String to)
-      throws RefusedException, IOException, InterruptedException {
+  private int restoreDirectly(PointSelector which, String to)
+      throws BackstayException, IOException, InterruptedException {
     GroupFile group = shell.group();
-    Place place = Place.parse("target", to);
-    boolean isLocal = place.node().map(group.node()::equals).orElse(true);
+    HostPath hostPath = HostPath.parse("target", to);
+    boolean isLocal = hostPath.host().map(group.host()::equals).orElse(true);
     if (overwrite && !isLocal)
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.UNREACHABLE,
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNREACHABLE,
                   "data on another host can be overwritten only by a run, and Temporal is not available")
               .attempted("restore %s to %s".formatted(volume, to))
               .next("restore to a new file or an empty device, or run the command on that host"));
     shell
         .output()
-        .say(
+        .printMessage(
             (direct ? "" : "Temporal is not available. ")
                 + "This restore comes straight from an archive, and is not a durable run: if it is interrupted, repeat the command");
     if (isLocal && (overwrite || !shell.localGroup().connection().operator().exist()))
-      return toFile(
-          which, Path.of(place.path()), shell.localGroup().prepareReading(volume, archive.name()));
+      return restoreToFile(
+          which,
+          Path.of(hostPath.path()),
+          shell.localGroup().prepareReading(volume, archive.name()));
     RestoreWorkflow.Result result;
-    try (FileProgress progress = new FileProgress(shell)) {
+    try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
       result =
           new DirectRestore(shell.client().connection())
               .run(
                   input(which, to),
-                  report -> progress.at("restoring", report.bytesDone(), report.bytesTotal()));
+                  report ->
+                      progress.onProgress("restoring", report.bytesDone(), report.bytesTotal()));
     }
-    shell.output().object(new Completed<>("", "", result), () -> ResultTexts.text(result));
+    shell
+        .output()
+        .printObject(new CompletedRun<>("", "", result), () -> ResultFormatter.text(result));
     return 0;
   }
 
   /** Prints the effect of a dry run, or else asks for confirmation. */
-  private void preview(RestoreEffect effect, String to) throws RefusedException, IOException {
+  private void preview(RestorePreview effect, String to) throws BackstayException, IOException {
     if (dryRun.isSet()) {
-      print(effect, RestoreText::of);
+      print(effect, RestoreEffectFormatter::format);
       return;
     }
-    DryRunObstacles.requireNone(effect.obstacles());
-    shell.output().say(RestoreText.of(effect));
-    new Confirmation(shell).ask(volume, "the data in " + to);
+    PreconditionErrors.requireNone(effect.obstacles());
+    shell.output().printMessage(RestoreEffectFormatter.format(effect));
+    new ConfirmationPrompt(shell).confirm(volume, "the data in " + to);
   }
 
-  private int toThisMachine(WhichPoint which)
-      throws RefusedException, IOException, InterruptedException {
+  private int restoreToThisHost(PointSelector which)
+      throws BackstayException, IOException, InterruptedException {
     if (detach.isSet())
       throw new IllegalArgumentException(
           "--detach requires a target on a host of the group: HOST:/path");
-    return toFile(which, Path.of(where.to), archive.name());
+    return restoreToFile(which, Path.of(destination.to), archive.name());
   }
 
   /** This process writes the file itself. */
-  private int toFile(WhichPoint which, Path file, String from)
-      throws RefusedException, IOException, InterruptedException {
+  private int restoreToFile(PointSelector which, Path file, String from)
+      throws BackstayException, IOException, InterruptedException {
     LocalRestore restore =
         new LocalRestore(
-            shell, shell.client().points().find(volume, which, from), shell.group().node(), file);
-    if (dryRun.isSet() || (overwrite && !yes.isSet())) preview(restore.effect(), file.toString());
+            shell, shell.client().points().find(volume, which, from), shell.group().host(), file);
+    if (dryRun.isSet() || (overwrite && !yes.isSet())) preview(restore.preview(), file.toString());
     if (!dryRun.isSet())
       restore.run(
-          overwrite ? ImageFile.Existing.REPLACE : ImageFile.Existing.REFUSE,
-          Rate.bytesPerSecond(rateLimit.rate()));
+          overwrite
+              ? ImageFileWriter.OverwritePolicy.REPLACE
+              : ImageFileWriter.OverwritePolicy.REFUSE,
+          RateParser.parse(rateLimit.rate()));
     return 0;
   }
 
-  private RestoreWorkflow.Input input(WhichPoint which, String to) {
+  private RestoreWorkflow.Input input(PointSelector which, String to) {
     return new RestoreWorkflow.Input(
         volume,
         which.gid(),
@@ -226,39 +235,40 @@ public final class RestoreCommand extends VolumeCommand {
         null);
   }
 
-  private int inPlace(WhichPoint which) throws RefusedException, IOException, InterruptedException {
+  private int restoreInPlace(PointSelector which)
+      throws BackstayException, IOException, InterruptedException {
     if (overwrite || rateLimit.rate() != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
     RestoreSourceWorkflow.Input input = inPlaceInput(which, archive.name());
     Optional<LocalAttachment> attachment = shell.attachments().find(volume);
     Optional<Path> mounted =
-        attachment.isPresent() ? attachment.get().ownMount() : Optional.empty();
+        attachment.isPresent() ? attachment.get().managedMountPoint() : Optional.empty();
     if (dryRun.isSet() || !yes.isSet()) {
-      InPlaceEffect effect =
+      InPlaceRestorePreview effect =
           shell.client().points().previewRestore(input, mounted.map(Path::toString));
       if (dryRun.isSet()) {
-        print(effect, RestoreText::of);
+        print(effect, RestoreEffectFormatter::format);
         return 0;
       }
-      DryRunObstacles.requireNone(effect.obstacles());
-      shell.output().say(RestoreText.of(effect));
-      new Confirmation(shell).ask(volume, "the current data of " + volume);
+      PreconditionErrors.requireNone(effect.obstacles());
+      shell.output().printMessage(RestoreEffectFormatter.format(effect));
+      new ConfirmationPrompt(shell).confirm(volume, "the current data of " + volume);
       // The operator has agreed to continue without the primary archive, so the run need not wait
       // for it.
-      if (effect.away().isPresent()) input = inPlaceInput(which, effect.archive());
+      if (effect.unreachable().isPresent()) input = inPlaceInput(which, effect.archive());
     }
     return mounted.isPresent() ? runUnmounted(input, attachment.get()) : run(input, detach.stay());
   }
 
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
   private int runUnmounted(RestoreSourceWorkflow.Input input, LocalAttachment attachment)
-      throws RefusedException, IOException, InterruptedException {
-    OwnMount.requireResponsive(shell, volume);
+      throws BackstayException, IOException, InterruptedException {
+    UnmountCheck.requireResponsive(shell, volume);
     attachment.release();
     int exit;
     try {
       exit = run(input, detach.stay());
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       attachment.remount(); // Unless data was overwritten, the old device still exists.
       throw e;
     }
@@ -266,7 +276,7 @@ public final class RestoreCommand extends VolumeCommand {
     return exit;
   }
 
-  private RestoreSourceWorkflow.Input inPlaceInput(WhichPoint which, String from) {
+  private RestoreSourceWorkflow.Input inPlaceInput(PointSelector which, String from) {
     return new RestoreSourceWorkflow.Input(
         volume,
         which.gid(),

@@ -24,8 +24,8 @@ public final class RetentionCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RetentionCommands())
-        .addSubcommand(new SetRetentionCommand().in(shell))
-        .addSubcommand(new Apply().in(shell));
+        .addSubcommand(new SetRetentionCommand().withShell(shell))
+        .addSubcommand(new Apply().withShell(shell));
   }
 
   @Command(
@@ -44,7 +44,7 @@ public final class RetentionCommands {
 
     @Mixin private DryRunOption dryRun;
 
-    @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
+    @Option(names = "--list-from", paramLabel = "G", description = RemovalFormatter.LIST_FROM)
     private long listFrom;
 
     @Override
@@ -53,10 +53,11 @@ public final class RetentionCommands {
       RetentionClient retention = shell.client().retention();
       if (!dryRun.isSet())
         return new RunPrinter(shell)
-            .print(retention.apply(volume, archive.name()), RunPrinter.Stay.FOLLOW);
+            .print(retention.apply(volume, archive.name()), RunPrinter.WaitMode.FOLLOW);
       print(
           retention.preview(volume, archive.name(), listFrom),
-          preview -> preview.summary().hasNoPoints() ? NOTHING : new RemovalText(preview).table());
+          preview ->
+              preview.summary().hasNoPoints() ? NOTHING : new RemovalFormatter(preview).table());
       return 0;
     }
   }

@@ -4,14 +4,14 @@ import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.cli.terminal.DailyTime;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.DailyTimeParser;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.point.RemovalPreview;
+import io.backstay.client.schedule.RetentionChangeReport;
 import io.backstay.client.schedule.RetentionClient;
-import io.backstay.client.schedule.RetentionOutcome;
 import io.backstay.diagnosis.CopyRetention;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.workflow.core.Span;
+import io.backstay.workflow.core.DurationParser;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -110,7 +110,7 @@ public final class SetRetentionCommand extends VolumeCommand {
 
   @Mixin private DryRunOption dryRun;
 
-  @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
+  @Option(names = "--list-from", paramLabel = "G", description = RemovalFormatter.LIST_FROM)
   private long listFrom;
 
   @Override
@@ -120,11 +120,11 @@ public final class SetRetentionCommand extends VolumeCommand {
     if (dryRun.isSet())
       print(
           retention.preview(volume, archive.name(), policy.orElseThrow(), listFrom),
-          preview -> new RemovalText(preview).table());
+          preview -> new RemovalFormatter(preview).table());
     else
       print(
           retention.set(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
-          stored -> text(stored.outcome(), volume, stored.run().result().archive()));
+          setResult -> text(setResult.outcome(), volume, setResult.run().result().archive()));
     return 0;
   }
 
@@ -140,19 +140,20 @@ public final class SetRetentionCommand extends VolumeCommand {
     return Optional.of(
         new RetentionPolicy(
             last,
-            within == null ? Duration.ZERO : Span.parse(within),
+            within == null ? Duration.ZERO : DurationParser.parse(within),
             hourly,
             daily,
             weekly,
             monthly,
             yearly,
-            DailyTime.zone(zone),
-            lock == null ? Duration.ZERO : Span.parse(lock)));
+            DailyTimeParser.zone(zone),
+            lock == null ? Duration.ZERO : DurationParser.parse(lock)));
   }
 
-  static String text(RetentionOutcome outcome, String volume, String archive) {
+  static String text(RetentionChangeReport outcome, String volume, String archive) {
     List<String> lines = new ArrayList<>();
-    String now = outcome.retention().map(CopyRetention::words).orElse("has stored the policy");
+    String now =
+        outcome.retention().map(CopyRetention::description).orElse("has stored the policy");
     lines.add("%s: %s %s".formatted(volume, archive, now));
     if (outcome.retention().filter(CopyRetention::shared).isPresent())
       lines.add(
@@ -162,13 +163,13 @@ public final class SetRetentionCommand extends VolumeCommand {
       lines.addAll(effects(outcome, volume, archive, outcome.preview().get()));
     for (String other : outcome.unknown())
       lines.add("  could not check the policy on %s: no response".formatted(other));
-    return Quantity.times(String.join(System.lineSeparator(), lines));
+    return UnitFormat.localizeTimes(String.join(System.lineSeparator(), lines));
   }
 
   private static List<String> effects(
-      RetentionOutcome outcome, String volume, String archive, RemovalPreview removal) {
+      RetentionChangeReport outcome, String volume, String archive, RemovalPreview removal) {
     List<String> lines = new ArrayList<>();
-    lines.add("  as of now, this policy " + new RemovalText(removal).effect());
+    lines.add("  as of now, this policy " + new RemovalFormatter(removal).summaryLine());
     if (outcome.retention().filter(CopyRetention::paused).isPresent())
       lines.add(
           "  nothing is removed until you run: backstay schedule resume "

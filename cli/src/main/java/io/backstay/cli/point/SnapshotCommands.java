@@ -3,9 +3,9 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.point.PointClient;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import java.time.ZoneOffset;
@@ -26,9 +26,9 @@ public final class SnapshotCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new SnapshotCommands())
-        .addSubcommand(new Take().in(shell))
-        .addSubcommand(new Enable().in(shell))
-        .addSubcommand(new Disable().in(shell));
+        .addSubcommand(new Take().withShell(shell))
+        .addSubcommand(new Enable().withShell(shell))
+        .addSubcommand(new Disable().withShell(shell));
   }
 
   @Command(
@@ -64,7 +64,7 @@ public final class SnapshotCommands {
     @Override
     public Integer call() throws Exception {
       String names = String.join(",", volumes);
-      String request = request(shell.time());
+      String request = request(shell.env());
       return run(
           names.contains(",")
               ? new CommonSnapshotWorkflow.Input(names, label, !noWait, request)
@@ -72,8 +72,8 @@ public final class SnapshotCommands {
     }
 
     /** A unique id, because attaching to an earlier run would yield an older snapshot. */
-    private static String request(Time time) {
-      return "%s-%08x".formatted(MOMENT.format(time.now()), time.random().nextInt());
+    private static String request(Env env) {
+      return "%s-%08x".formatted(MOMENT.format(env.now()), env.random().nextInt());
     }
   }
 
@@ -94,24 +94,24 @@ public final class SnapshotCommands {
             "Apply only to this archive. Default: all archives that store the" + " volume.")
     private String archive;
 
-    abstract boolean kept();
+    abstract boolean isExplicit();
 
     @Override
     public Integer call() throws Exception {
-      PointClient.Kept kept =
-          print(shell.client().points().keep(volume, gid, kept(), archive), Keep::text);
+      PointClient.KeepResult keepResult =
+          print(shell.client().points().setKept(volume, gid, isExplicit(), archive), Keep::text);
       String attempted =
-          "%s snapshot %d of %s".formatted(kept() ? "enable" : "disable", gid, volume);
-      return MissingAnswers.end(shell.output(), kept.notDone(), attempted);
+          "%s snapshot %d of %s".formatted(isExplicit() ? "enable" : "disable", gid, volume);
+      return PartialResultWarning.report(shell.output(), keepResult.notDone(), attempted);
     }
 
-    private static String text(PointClient.Kept kept) {
+    private static String text(PointClient.KeepResult keepResult) {
       return "%s: point %d on %s is %s by merges"
           .formatted(
-              kept.volume(),
-              kept.gid(),
-              String.join(", ", kept.archives()),
-              kept.kept() ? "kept" : "not kept");
+              keepResult.volume(),
+              keepResult.gid(),
+              String.join(", ", keepResult.archives()),
+              keepResult.kept() ? "kept" : "not kept");
     }
   }
 
@@ -122,7 +122,7 @@ public final class SnapshotCommands {
   static final class Enable extends Keep {
 
     @Override
-    boolean kept() {
+    boolean isExplicit() {
       return true;
     }
   }
@@ -135,7 +135,7 @@ public final class SnapshotCommands {
   static final class Disable extends Keep {
 
     @Override
-    boolean kept() {
+    boolean isExplicit() {
       return false;
     }
   }

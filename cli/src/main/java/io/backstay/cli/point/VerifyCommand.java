@@ -2,11 +2,11 @@ package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.DownloadNote;
+import io.backstay.cli.command.DownloadNotice;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.status.ServerPool;
-import io.backstay.wire.PoolFacts;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.client.status.PoolStatus;
+import io.backstay.wire.PoolInfo;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.verification.VerifyAllWorkflow;
 import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
@@ -66,7 +66,7 @@ public final class VerifyCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    WhichPoint which = point.which(shell);
+    PointSelector which = point.selector(shell);
     if (full) return scrub(which);
     if (volume == null)
       throw new IllegalArgumentException("specify a volume, or --full to verify everything");
@@ -75,38 +75,38 @@ public final class VerifyCommand extends ShellCommand {
     VerifyRestoreWorkflow.Input input =
         new VerifyRestoreWorkflow.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive.name());
-    new DownloadNote(shell).before(volume, archive.name(), which);
+    new DownloadNotice(shell).printEstimate(volume, archive.name(), which);
     return run(input, detach.stay());
   }
 
-  private int scrub(WhichPoint which) throws Exception {
-    if (source || rateLimit != null || !which.equals(new WhichPoint(null, null, null, null)))
+  private int scrub(PointSelector which) throws Exception {
+    if (source || rateLimit != null || !which.equals(new PointSelector(null, null, null, null)))
       throw new IllegalArgumentException(
           "--full reads all points, so it cannot be combined with --source, --rate-limit, --gid,"
               + " --at, --label or --max-gap");
-    if (volume == null) notePools();
+    if (volume == null) printPoolNotes();
     return run(new VerifyAllWorkflow.Input(volume, archive.name()), detach.stay());
   }
 
   /** "No damage" says nothing about shards that were not there to be read. */
-  private void notePools() throws Exception {
-    for (ServerPool pool : shell.client().pools().all().value()) {
-      PoolFacts.State state = pool.facts().state();
-      if (state == PoolFacts.State.HEALTHY
+  private void printPoolNotes() throws Exception {
+    for (PoolStatus pool : shell.client().pools().list().value()) {
+      PoolInfo.State state = pool.info().state();
+      if (state == PoolInfo.State.HEALTHY
           || (archive.name() != null && !archive.name().equals(pool.archive()))) continue;
-      shell.note(
+      shell.printProgress(
           "%s; %s; see: backstay disk status %s"
               .formatted(
-                  pool.line(),
-                  state == PoolFacts.State.UNAVAILABLE
+                  pool.summary(),
+                  state == PoolInfo.State.UNAVAILABLE
                       ? "the run waits for its disks"
                       : "missing shards cannot be checked",
                   pool.archive()));
     }
   }
 
-  private int compare(WhichPoint which) throws Exception {
-    if (!which.equals(new WhichPoint(null, null, null, null)))
+  private int compare(PointSelector which) throws Exception {
+    if (!which.equals(new PointSelector(null, null, null, null)))
       throw new IllegalArgumentException(
           "--source compares the volume's current data, so it cannot be combined with --gid,"
               + " --at, --label or --max-gap");

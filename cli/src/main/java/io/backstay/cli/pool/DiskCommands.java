@@ -1,19 +1,19 @@
 package io.backstay.cli.pool;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.PoolText;
+import io.backstay.cli.command.PoolFormatter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunHandle;
 import io.backstay.client.server.PoolClient;
-import io.backstay.client.status.ServerPool;
-import io.backstay.diagnosis.Step.Disk.Verb;
+import io.backstay.client.status.PoolStatus;
+import io.backstay.diagnosis.RemedyStep.ChangeDisk.Action;
+import io.backstay.model.BackstayException;
 import io.backstay.model.PoolNames;
-import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -38,11 +38,11 @@ public final class DiskCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new DiskCommands())
-        .addSubcommand(new Status().in(shell))
-        .addSubcommand(new Fail().in(shell))
-        .addSubcommand(new Init().in(shell))
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new Drain().in(shell));
+        .addSubcommand(new Status().withShell(shell))
+        .addSubcommand(new Fail().withShell(shell))
+        .addSubcommand(new Init().withShell(shell))
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new Drain().withShell(shell));
   }
 
   @Command(
@@ -60,12 +60,14 @@ public final class DiskCommands {
     @Override
     public Integer call() throws Exception {
       PoolClient client = shell.client().pools();
-      Partial<List<ServerPool>> pools =
+      PartialResult<List<PoolStatus>> pools =
           archive == null
-              ? client.all()
-              : new Partial<>(List.of(new ServerPool(archive, client.facts(archive))), Map.of());
+              ? client.list()
+              : new PartialResult<>(
+                  List.of(new PoolStatus(archive, client.info(archive))), Map.of());
       boolean isUnknown = pools.value().isEmpty() && !pools.missing().isEmpty();
-      return print(pools, all -> isUnknown ? "" : DiskText.of(all), "show the disks");
+      return print(
+          pools, all -> isUnknown ? "" : DiskStatusFormatter.format(all), "show the disks");
     }
   }
 
@@ -85,7 +87,7 @@ public final class DiskCommands {
   abstract static class Change extends OneDisk {
     @Mixin private DetachOption detach;
 
-    final int follow(RunHandle<?> run) throws RefusedException, IOException, InterruptedException {
+    final int follow(RunHandle<?> run) throws BackstayException, IOException, InterruptedException {
       return new RunPrinter(shell).print(run, detach.stay());
     }
   }
@@ -114,16 +116,17 @@ public final class DiskCommands {
     @Override
     public Integer call() throws Exception {
       PoolClient client = shell.client().pools();
-      String disk = PoolNames.disk(path);
+      String disk = PoolNames.normalizeDisk(path);
       client.requireOperator();
-      boolean isHealthy = client.facts(archive).isHealthy(disk);
+      boolean isHealthy = client.info(archive).isHealthy(disk);
       String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes.isSet())
-        new Confirmation(shell)
-            .ask(archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
+        new ConfirmationPrompt(shell)
+            .confirm(
+                archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
       return follow(
-          client.fail(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes.isSet()));
+          client.failDisk(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes.isSet()));
     }
   }
 
@@ -134,17 +137,19 @@ public final class DiskCommands {
               + " that no other disk of the pool uses. Otherwise it is refused and left unchanged.",
       footer = "  backstay disk init a0 /mnt/d3")
   static final class Init extends OneDisk {
-    record Initialized(String archive, String path) {}
+    record Result(String archive, String path) {}
 
     @Override
     public Integer call() throws Exception {
-      shell.client().pools().init(archive, path);
+      shell.client().pools().initDisk(archive, path);
       print(
-          new Initialized(archive, PoolNames.disk(path)),
+          new Result(archive, PoolNames.normalizeDisk(path)),
           done ->
               "%s: %s is initialized; next: %s"
                   .formatted(
-                      archive, done.path(), PoolText.command(Verb.ADD, archive, done.path())));
+                      archive,
+                      done.path(),
+                      PoolFormatter.diskCommand(Action.ADD, archive, done.path())));
       return 0;
     }
   }
@@ -159,7 +164,7 @@ public final class DiskCommands {
   static final class Add extends Change {
     @Override
     public Integer call() throws Exception {
-      return follow(shell.client().pools().add(archive, path));
+      return follow(shell.client().pools().addDisk(archive, path));
     }
   }
 
@@ -172,7 +177,7 @@ public final class DiskCommands {
   static final class Drain extends Change {
     @Override
     public Integer call() throws Exception {
-      return follow(shell.client().pools().drain(archive, path));
+      return follow(shell.client().pools().drainDisk(archive, path));
     }
   }
 }

@@ -5,11 +5,11 @@ import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.server.PoolClient;
+import io.backstay.model.BackstayException;
 import io.backstay.model.PoolNames;
-import io.backstay.model.RefusedException;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.io.IOException;
@@ -34,9 +34,9 @@ public final class ObjectCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ObjectCommands())
-        .addSubcommand(new ListObjects().in(shell))
-        .addSubcommand(new Verify().in(shell))
-        .addSubcommand(new Repair().in(shell));
+        .addSubcommand(new ListObjects().withShell(shell))
+        .addSubcommand(new Verify().withShell(shell))
+        .addSubcommand(new Repair().withShell(shell));
   }
 
   /** A command about one file, or all files of a volume. */
@@ -48,8 +48,8 @@ public final class ObjectCommands {
 
     @Mixin private ArchiveOption archive;
 
-    final String archive() throws RefusedException, IOException, InterruptedException {
-      String volume = PoolNames.volumeOf(PoolNames.object(object));
+    final String archive() throws BackstayException, IOException, InterruptedException {
+      String volume = PoolNames.volumeOf(PoolNames.normalizeObject(object));
       return archive.name() != null
           ? archive.name()
           : shell.client().volumes().record(volume).primary();
@@ -65,19 +65,19 @@ public final class ObjectCommands {
     public Integer call() throws Exception {
       String archive = archive();
       PoolClient client = shell.client().pools();
-      var pages = shell.output().new Pages<>(ListObjects::table);
-      List<Reply.PoolObject> page = client.objects(archive, object, Optional.empty());
+      var pages = shell.output().new PagePrinter<>(ListObjects::table);
+      List<Reply.PoolObject> page = client.listObjects(archive, object, Optional.empty());
       while (!page.isEmpty()) {
-        pages.add(page);
-        page = client.objects(archive, object, Optional.of(page.getLast().object()));
+        pages.printPage(page);
+        page = client.listObjects(archive, object, Optional.of(page.getLast().object()));
       }
-      pages.end("");
+      pages.finish("");
       return 0;
     }
 
     private static String table(List<Reply.PoolObject> page) {
       Table table = new Table("object", "size");
-      page.forEach(file -> table.row(file.object(), Quantity.bytes(file.sizeBytes())));
+      page.forEach(file -> table.addRow(file.object(), UnitFormat.bytes(file.sizeBytes())));
       return table.toString();
     }
   }
@@ -87,8 +87,8 @@ public final class ObjectCommands {
     @Mixin private DetachOption detach;
 
     final int follow(CheckObjectsWorkflow.Input input)
-        throws RefusedException, IOException, InterruptedException {
-      return new RunPrinter(shell).print(shell.client().pools().check(input), detach.stay());
+        throws BackstayException, IOException, InterruptedException {
+      return new RunPrinter(shell).print(shell.client().pools().checkObjects(input), detach.stay());
     }
   }
 

@@ -2,10 +2,10 @@ package io.backstay.cli.process;
 
 import io.backstay.authority.Pem;
 import io.backstay.gateway.Gateway;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.WebAddress;
-import io.backstay.seam.Time;
-import io.backstay.server.CommandRights;
+import io.backstay.seam.Env;
+import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
@@ -22,7 +22,7 @@ import java.security.KeyPair;
 final class GatewayService implements RoleService {
   private final Gateway gateway;
 
-  GatewayService(ServerConfig config, ServerProcess process, Time time) throws IOException {
+  GatewayService(ServerConfig config, ServerProcess process, Env env) throws IOException {
     WebAddress address =
         config
             .web()
@@ -32,21 +32,21 @@ final class GatewayService implements RoleService {
                         .formatted(config.name())));
     KeyPair key =
         new KeyPair(
-            Pem.certificate(
+            Pem.parseCertificate(
                     Files.readAllBytes(Path.of(config.certificateFile())), config.certificateFile())
                 .getPublicKey(),
-            Pem.privateKey(Files.readAllBytes(Path.of(config.keyFile())), config.keyFile()));
+            Pem.parsePrivateKey(Files.readAllBytes(Path.of(config.keyFile())), config.keyFile()));
     this.gateway =
         new Gateway(
-            new Gateway.Parts(
+            new Gateway.Context(
                 config.group(),
                 config.catalog(),
                 address,
                 process.servers(),
-                process.authority().authority(),
+                process.verifier().signatureVerifier(),
                 key,
                 process.metrics(),
-                time));
+                env));
   }
 
   @Override
@@ -55,15 +55,15 @@ final class GatewayService implements RoleService {
   }
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    CommandRights.requireRole(peer, command);
-    return gateway.answer(peer, command);
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    CommandAuthoriser.requireRole(peer, command);
+    return gateway.handle(peer, command);
   }
 
   /** The only state that a gateway stores is its copy of the catalog. */
   @Override
-  public void leaveFor(CatalogView view) {}
+  public void beforeHistorySwitch(CatalogView view) {}
 
   @Override
   public void stop() {

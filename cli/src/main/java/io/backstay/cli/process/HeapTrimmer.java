@@ -1,7 +1,7 @@
 package io.backstay.cli.process;
 
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import java.time.Duration;
 
 /**
@@ -13,35 +13,35 @@ final class HeapTrimmer {
   /** A heap smaller than this is left alone. */
   private static final long SMALL_BYTES = 96 << 20;
 
-  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   /**
    * A large heap that has stopped growing is collected at this interval, because the work that
    * needed it may have finished.
    */
-  private static final Duration LARGE_EVERY = Duration.ofMinutes(5);
+  private static final Duration LARGE_HEAP_INTERVAL = Duration.ofMinutes(5);
 
-  private final Time time;
+  private final Env env;
   private long trimmedBytes;
   private long trimmedNanos;
 
-  HeapTrimmer(Time time) {
-    this.time = time;
+  HeapTrimmer(Env env) {
+    this.env = env;
   }
 
   /** Runs until the process exits. */
   void start() {
-    trimmedNanos = time.nanos();
-    new PeriodicTask(time, "trim the heap", LOOK_EVERY, this::trimIfDue).start();
+    trimmedNanos = env.nanoTime();
+    new PeriodicTask(env, "trim the heap", POLL_INTERVAL, this::trimIfDue).start();
   }
 
   private void trimIfDue() {
     Runtime runtime = Runtime.getRuntime();
-    Duration since = Duration.ofNanos(time.nanos() - trimmedNanos);
+    Duration since = Duration.ofNanos(env.nanoTime() - trimmedNanos);
     if (!isDue(runtime.totalMemory(), trimmedBytes, since)) return;
     runtime.gc();
     trimmedBytes = runtime.totalMemory();
-    trimmedNanos = time.nanos();
+    trimmedNanos = env.nanoTime();
   }
 
   /**
@@ -50,6 +50,7 @@ final class HeapTrimmer {
    */
   static boolean isDue(long heapBytes, long trimmedBytes, Duration since) {
     return heapBytes > SMALL_BYTES
-        && (heapBytes > trimmedBytes + trimmedBytes / 2 || since.compareTo(LARGE_EVERY) > 0);
+        && (heapBytes > trimmedBytes + trimmedBytes / 2
+            || since.compareTo(LARGE_HEAP_INTERVAL) > 0);
   }
 }

@@ -17,15 +17,15 @@ import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import ch.qos.logback.core.util.Duration;
 import ch.qos.logback.core.util.FileSize;
-import io.backstay.cli.terminal.Printable;
+import io.backstay.cli.terminal.TerminalEscaper;
 import java.io.File;
 import java.util.Optional;
 
 /**
  * Configures logging for this process; Logback finds this class as a service. A command logs
  * nothing unless BACKSTAY_DEBUG is set. A server logs to stdout or to the file passed to {@link
- * #asServer}. The format is text, or JSON with BACKSTAY_LOG=json. Each line includes the volume and
- * operation, if any.
+ * #configureForServer}. The format is text, or JSON with BACKSTAY_LOG=json. Each line includes the
+ * volume and operation, if any.
  */
 public final class LogSetup extends ContextAwareBase implements Configurator {
   private static final String FILE = "backstay.log.file";
@@ -45,13 +45,13 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
    *
    * @param file the log file, which is rotated by size
    */
-  public static void asServer(Optional<String> file) {
+  public static void configureForServer(Optional<String> file) {
     System.setProperty(SERVER, "true");
     file.ifPresent(name -> System.setProperty(FILE, name));
   }
 
   /** Turns logging off, so that Logback is not even loaded. Call before anything is logged. */
-  public static void off() {
+  public static void disable() {
     System.setProperty("slf4j.provider", "org.slf4j.helpers.NOP_FallbackServiceProvider");
     System.setProperty("slf4j.internal.verbosity", "WARN");
     // Otherwise, Netty would use the JDK's loggers, which print to stderr.
@@ -115,7 +115,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     appender.setRollingPolicy(names);
     appender.setTriggeringPolicy(size);
     appender.setEncoder(encoder(context));
-    appender.addFilter(new RoomForLogs(new File(file)));
+    appender.addFilter(new LowDiskLogFilter(new File(file)));
     appender.start();
     return appender;
   }
@@ -131,18 +131,18 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
   }
 
   /** Escapes messages, which may contain untrusted text such as run ids (rule U10). */
-  private static final class PrintableInLog extends CompositeConverter<ILoggingEvent> {
+  private static final class EscapingConverter extends CompositeConverter<ILoggingEvent> {
     @Override
     protected String transform(ILoggingEvent event, String message) {
-      return Printable.line(message);
+      return TerminalEscaper.escapeLine(message);
     }
   }
 
   static Encoder<ILoggingEvent> text(LoggerContext context) {
     PatternLayout layout = new PatternLayout();
     layout.setContext(context);
-    layout.getInstanceConverterMap().put("thrown", ThrownInLog::new);
-    layout.getInstanceConverterMap().put("printable", PrintableInLog::new);
+    layout.getInstanceConverterMap().put("thrown", ExceptionLogConverter::new);
+    layout.getInstanceConverterMap().put("printable", EscapingConverter::new);
     layout.setPattern(PATTERN);
     layout.start();
     LayoutWrappingEncoder<ILoggingEvent> text = new LayoutWrappingEncoder<>();

@@ -1,34 +1,34 @@
 package io.backstay.cli.process;
 
 import io.backstay.authority.Signer;
-import io.backstay.client.connection.Connection;
-import io.backstay.client.console.ConsoleRuns;
-import io.backstay.client.console.RunStarter;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.console.ConsoleRequestHandler;
+import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
-import io.backstay.client.status.WorkerDiagnoser;
+import io.backstay.client.status.WorkerGroupDiagnoser;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.GivenCommand;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
-import io.backstay.server.CommandRights;
-import io.backstay.server.GivenCommands;
+import io.backstay.server.AuditLog;
+import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.DiskFacts;
+import io.backstay.wire.DiskInfo;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.BackstayWorker;
 import io.backstay.worker.PayloadKey;
-import io.backstay.worker.Runs;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.worker.WorkerSettings;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -45,30 +45,30 @@ import org.slf4j.LoggerFactory;
 final class WorkerService implements RoleService {
   private static final Logger LOG = LoggerFactory.getLogger(WorkerService.class);
 
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   private final ServerConfig config;
   private final ServerProcess process;
-  private final GivenCommands commands;
-  private final Time time;
+  private final AuditLog auditLog;
+  private final Env env;
   private Optional<BackstayWorker> worker = Optional.empty();
-  private Optional<Runs> runs = Optional.empty();
-  private Optional<ConsoleRuns> console = Optional.empty();
-  private volatile Assignment assignment;
+  private Optional<TemporalRunClient> runs = Optional.empty();
+  private Optional<ConsoleRequestHandler> console = Optional.empty();
+  private volatile TemporalAssignment assignment;
 
   /**
    * The Temporal server that this process works for (rule C13).
    *
    * @param mismatch set if this host's configuration names a different server than the catalog
    */
-  private record Assignment(
-      String address, long generation, boolean isHere, Optional<String> mismatch) {}
+  private record TemporalAssignment(
+      String address, long generation, boolean isLocal, Optional<String> mismatch) {}
 
-  WorkerService(ServerConfig config, ServerProcess process, GivenCommands commands, Time time) {
+  WorkerService(ServerConfig config, ServerProcess process, AuditLog auditLog, Env env) {
     this.config = config;
     this.process = process;
-    this.commands = commands;
-    this.time = time;
+    this.auditLog = auditLog;
+    this.env = env;
   }
 
   @Override
@@ -81,8 +81,8 @@ final class WorkerService implements RoleService {
                     "the configuration of %s has no 'temporal' section, which is required for a worker"
                         .formatted(config.name())));
     assignment = assignment(temporal);
-    process.workFor(assignment.generation());
-    new PeriodicTask(time, "follow Temporal", LOOK_EVERY, () -> stopIfMoved(temporal)).start();
+    process.setWorkerGeneration(assignment.generation());
+    new PeriodicTask(env, "follow Temporal", POLL_INTERVAL, () -> stopIfMoved(temporal)).start();
     if (assignment.mismatch().isPresent()) {
       LOG.error("{}", assignment.mismatch().get());
       return;
@@ -94,39 +94,42 @@ final class WorkerService implements RoleService {
             BackstayWorker.start(
                 settings,
                 process.servers(),
-                new WorkerDiagnoser(config.group(), process.servers(), time),
+                new WorkerGroupDiagnoser(config.group(), process.servers(), env),
                 process.metrics(),
-                time));
-    runs = Optional.of(Runs.connect(settings.access(), temporal.namespace(), config.group(), time));
-    Connection connection = new OwnConnection();
+                env));
+    runs =
+        Optional.of(
+            TemporalRunClient.connect(
+                settings.access(), temporal.namespace(), config.group(), env));
+    ClientConnection connection = new WorkerConnection();
     console =
         Optional.of(
-            new ConsoleRuns(
+            new ConsoleRequestHandler(
                 connection,
-                new RunStarter(
-                    connection, process.authority().authority(), config.node(), this::log),
+                new ConsoleRunStarter(
+                    connection, process.verifier().signatureVerifier(), config.host(), this::log),
                 temporal
                     .webOrigin()
-                    .filter(_ -> assignment.isHere())
+                    .filter(_ -> assignment.isLocal())
                     .map(origin -> new TemporalLinks(origin, temporal.namespace()))));
   }
 
   private boolean isDiskFull() {
     try {
-      return process.directory().usableBytes() < DiskFacts.TEMPORAL_BYTES_MIN;
+      return process.directory().usableBytes() < DiskInfo.TEMPORAL_BYTES_MIN;
     } catch (IOException e) {
       return false;
     }
   }
 
-  private Assignment assignment(ServerConfig.Temporal temporal) {
+  private TemporalAssignment assignment(ServerConfig.Temporal temporal) {
     Membership group = process.membership();
     boolean isOwn = !temporal.plain() && temporal.cluster().isEmpty();
-    boolean isHere = group.activeNode().map(node -> node.node().equals(config.node())).orElse(true);
+    boolean isHere = group.activeNode().map(node -> node.host().equals(config.host())).orElse(true);
     Optional<String> configured =
         isOwn
             ? Optional.empty()
-            : Optional.of(ActiveHost.place(temporal.address(), temporal.namespace()));
+            : Optional.of(ActiveHost.externalTemporalId(temporal.address(), temporal.namespace()));
     Optional<String> mismatch =
         group
             .active()
@@ -134,89 +137,95 @@ final class WorkerService implements RoleService {
             .filter(wanted -> !wanted.equals(configured))
             .map(wanted ->
                 "the group has moved to Temporal at %s; repeat the same 'backstay temporal move' command on %s"
-                    .formatted(wanted.orElse("its active host"), config.node()));
+                    .formatted(wanted.orElse("its active host"), config.host()));
     // This host's files know its own new address before the catalog does.
     String address =
         isOwn && !isHere ? group.temporalAddress(temporal.address()) : temporal.address();
-    return new Assignment(address, group.generation(), isHere, mismatch);
+    return new TemporalAssignment(address, group.generation(), isHere, mismatch);
   }
 
   /** Nothing of an earlier generation may survive, so the supervisor starts a new process. */
   private void stopIfMoved(ServerConfig.Temporal temporal) throws InterruptedException {
     try {
       // A worker that has never reached Temporal may have started from an outdated copy.
-      if (worker.flatMap(BackstayWorker::trouble).isPresent()) process.servers().catalog();
+      if (worker.flatMap(BackstayWorker::error).isPresent()) process.servers().catalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
-    Assignment now = assignment(temporal);
+    TemporalAssignment now = assignment(temporal);
     if (now.address().equals(assignment.address()) && now.generation() == assignment.generation())
       return;
     LOG.info(
         "Temporal is now at {}, in generation {}; restarting", now.address(), now.generation());
-    process.stopFor(Optional.empty());
+    process.stopWithReason(Optional.empty());
     throw new InterruptedException();
   }
 
   /** The run has already started, so a failure here must not look like a refusal. */
-  private synchronized void log(GivenCommand command) {
+  private synchronized void log(AuditEntry command) {
     LOG.info("{}: {}", command.user(), command.command());
     try {
-      commands.add(command);
+      auditLog.add(command);
     } catch (IOException e) {
       LOG.error("could not write to the command log: {}", e.toString());
     }
   }
 
-  private TemporalAccess access(ServerConfig.Temporal temporal) {
-    if (temporal.plain()) return TemporalAccess.open(assignment.address());
-    return new TemporalAccess(
+  private TemporalClientConfig access(ServerConfig.Temporal temporal) {
+    if (temporal.plain()) return TemporalClientConfig.unauthenticated(assignment.address());
+    return new TemporalClientConfig(
         assignment.address(),
         Optional.of(
-            new TemporalAccess.Member(
+            new TemporalClientConfig.TlsIdentity(
                 Path.of(config.certificateFile()),
                 Path.of(config.keyFile()),
                 Path.of(
-                    temporal.cluster().map(ServerConfig.Cluster::caFile).orElse(config.caFile())))),
-        temporal.cluster().map(ServerConfig.Cluster::name).orElse(TemporalAccess.SERVER_NAME),
-        temporal.cluster().flatMap(ServerConfig.Cluster::payloadKey).map(PayloadKey::new));
+                    temporal
+                        .cluster()
+                        .map(ServerConfig.ExternalCluster::caFile)
+                        .orElse(config.caFile())))),
+        temporal
+            .cluster()
+            .map(ServerConfig.ExternalCluster::name)
+            .orElse(TemporalClientConfig.SERVER_NAME),
+        temporal.cluster().flatMap(ServerConfig.ExternalCluster::payloadKey).map(PayloadKey::new));
   }
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    CommandRights.requireRole(peer, command);
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    CommandAuthoriser.requireRole(peer, command);
     if (command instanceof Command.ForConsole request)
       return console
           .orElseThrow(() ->
-              new RefusedException(
-                  RefusalCode.UNREACHABLE, assignment.mismatch().orElse("the worker is starting")))
-          .answer(request);
+              new BackstayException(
+                  ErrorCode.UNREACHABLE, assignment.mismatch().orElse("the worker is starting")))
+          .handle(request);
     if (command instanceof Command.DescribeWorker)
-      return new Reply.WorkerFacts(
-          assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::trouble)),
-          worker.map(BackstayWorker::stuck).orElse(List.of()),
-          worker.filter(BackstayWorker::reachesTemporal).isEmpty(),
+      return new Reply.WorkerInfo(
+          assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::error)),
+          worker.map(BackstayWorker::stuckRuns).orElse(List.of()),
+          worker.filter(BackstayWorker::canReachTemporal).isEmpty(),
           worker.flatMap(BackstayWorker::newCopies),
           Optional.of(assignment.generation()).filter(generation -> generation > 0),
           isDiskFull());
-    throw new RefusedException(
-        RefusalCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
+    throw new BackstayException(
+        ErrorCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
   }
 
   /** The only state that a worker stores is its copy of the catalog. */
   @Override
-  public void leaveFor(CatalogView view) {}
+  public void beforeHistorySwitch(CatalogView view) {}
 
   @Override
   public void stop() {
     worker.ifPresent(BackstayWorker::close);
-    runs.ifPresent(Runs::close);
+    runs.ifPresent(TemporalRunClient::close);
   }
 
-  private final class OwnConnection implements Connection {
+  private final class WorkerConnection implements ClientConnection {
     @Override
-    public String group() {
+    public String groupId() {
       return config.group();
     }
 
@@ -226,14 +235,14 @@ final class WorkerService implements RoleService {
     }
 
     @Override
-    public Servers servers() {
+    public ServerRpc servers() {
       return process.servers();
     }
 
     /** Probes first, because other calls keep trying for longer than a gateway waits. */
     @Override
-    public Runs runs() throws UnreachableException {
-      if (worker.orElseThrow().reachesTemporal()) return runs.orElseThrow();
+    public TemporalRunClient runs() throws UnreachableException {
+      if (worker.orElseThrow().canReachTemporal()) return runs.orElseThrow();
       throw new UnreachableException("Temporal does not answer the worker " + config.name(), null);
     }
 
@@ -243,8 +252,8 @@ final class WorkerService implements RoleService {
     }
 
     @Override
-    public Time time() {
-      return time;
+    public Env env() {
+      return env;
     }
   }
 }

@@ -1,14 +1,14 @@
 package io.backstay.cli.run;
 
-import io.backstay.cli.command.AtOnce;
+import io.backstay.cli.command.ConcurrencyOption;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.DailyTime;
-import io.backstay.client.schedule.NewSchedule;
-import io.backstay.client.schedule.RunKind;
-import io.backstay.model.ScheduleRecord.When;
-import io.backstay.policy.Lateness;
-import io.backstay.workflow.core.Rate;
-import io.backstay.workflow.core.Span;
+import io.backstay.cli.terminal.DailyTimeParser;
+import io.backstay.client.schedule.ScheduleSpec;
+import io.backstay.client.schedule.ScheduledRunKind;
+import io.backstay.model.ScheduleRecord.Recurrence;
+import io.backstay.policy.OverdueChecker;
+import io.backstay.workflow.core.DurationParser;
+import io.backstay.workflow.core.RateParser;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -35,11 +35,15 @@ import picocli.CommandLine.Parameters;
           + " --window 22:00-06:00 --rate-limit 50MiB/s"
     })
 final class AddScheduleCommand extends ShellCommand {
-  private static final Set<RunKind> LIMITED =
-      Set.of(RunKind.BACKUP, RunKind.BACKUP_HASH, RunKind.REPLICATE, RunKind.VERIFY_SOURCE);
+  private static final Set<ScheduledRunKind> RATE_LIMITED_KINDS =
+      Set.of(
+          ScheduledRunKind.BACKUP,
+          ScheduledRunKind.BACKUP_HASH,
+          ScheduledRunKind.REPLICATE,
+          ScheduledRunKind.VERIFY_SOURCE);
 
-  private static final Set<RunKind> AT_ARCHIVE =
-      Set.of(RunKind.RETAIN, RunKind.VERIFY, RunKind.DRILL);
+  private static final Set<ScheduledRunKind> ARCHIVE_KINDS =
+      Set.of(ScheduledRunKind.RETAIN, ScheduledRunKind.VERIFY, ScheduledRunKind.DRILL);
 
   @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
   private String name;
@@ -49,7 +53,7 @@ final class AddScheduleCommand extends ShellCommand {
       required = true,
       paramLabel = "KIND",
       description = "What to run: ${COMPLETION-CANDIDATES}.")
-  private RunKind kind;
+  private ScheduledRunKind kind;
 
   @Option(
       names = "--volumes",
@@ -118,56 +122,57 @@ final class AddScheduleCommand extends ShellCommand {
       description = "For drill-vm: how long to wait for each guest's agent. Default: 10m.")
   private String timeout;
 
-  @Mixin private AtOnce atOnce;
+  @Mixin private ConcurrencyOption concurrency;
 
   @Override
   public Integer call() throws Exception {
-    When when = when();
-    var schedule = new NewSchedule(name, kind, volumes, when, fields(), atOnce.number());
+    Recurrence recurrence = timing();
+    var schedule = new ScheduleSpec(name, kind, volumes, recurrence, fields(), concurrency.limit());
     ScheduleCommands.print(
         shell,
-        shell.client().schedules().add(schedule, shell::note),
-        "%s of %s, %s".formatted(kind, volumes, Lateness.words(when)));
-    if (when instanceof When.Daily daily)
-      DailyTime.clockChange(daily, shell.time().now()).ifPresent(shell::note);
+        shell.client().schedules().add(schedule, shell::printProgress),
+        "%s of %s, %s".formatted(kind, volumes, OverdueChecker.describe(recurrence)));
+    if (recurrence instanceof Recurrence.Daily daily)
+      DailyTimeParser.daylightSavingWarning(daily, shell.env().now())
+          .ifPresent(shell::printProgress);
     return 0;
   }
 
   private Map<String, Object> fields() {
     Map<String, Object> fields = new TreeMap<>();
-    if ((kind == RunKind.REPLICATE) != (to != null))
+    if ((kind == ScheduledRunKind.REPLICATE) != (to != null))
       throw new IllegalArgumentException(
           "--to ARCHIVE is required for replicate, and is not" + " allowed for other runs");
     if (to != null) fields.put("to", to);
     if (archive != null) {
-      if (!AT_ARCHIVE.contains(kind))
+      if (!ARCHIVE_KINDS.contains(kind))
         throw new IllegalArgumentException("--archive does not apply to " + kind);
       fields.put("archive", archive);
     }
-    if (merge && kind != RunKind.REPLICATE)
+    if (merge && kind != ScheduledRunKind.REPLICATE)
       throw new IllegalArgumentException("--merge applies only to replicate");
     if (merge) fields.put("merge", true);
     if (timeout != null) {
-      if (kind != RunKind.DRILL_VM)
+      if (kind != ScheduledRunKind.DRILL_VM)
         throw new IllegalArgumentException("--timeout applies only to drill-vm");
-      Span.parse(timeout);
+      DurationParser.parse(timeout);
       fields.put("timeout", timeout);
     }
     if (rateLimit != null) {
-      if (!LIMITED.contains(kind))
+      if (!RATE_LIMITED_KINDS.contains(kind))
         throw new IllegalArgumentException("--rate-limit does not apply to " + kind);
-      Rate.bytesPerSecond(rateLimit);
+      RateParser.parse(rateLimit);
       fields.put("rateLimit", rateLimit);
     }
     return fields;
   }
 
-  private When when() {
+  private Recurrence timing() {
     if ((every == null) == (at == null))
       throw new IllegalArgumentException("specify either --every or --at");
-    if (every == null) return DailyTime.parse(at, zone, window);
+    if (every == null) return DailyTimeParser.parse(at, zone, window);
     if (zone != null && window == null)
       throw new IllegalArgumentException("--time-zone applies only to --at and --window");
-    return new When.Every(Span.parse(every), DailyTime.window(window, zone));
+    return new Recurrence.Every(DurationParser.parse(every), DailyTimeParser.window(window, zone));
   }
 }

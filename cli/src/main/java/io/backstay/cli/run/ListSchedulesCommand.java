@@ -1,13 +1,13 @@
 package io.backstay.cli.run;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.schedule.ListedSchedule;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.schedule.ScheduleSummary;
 import io.backstay.policy.RetentionSchedules;
-import io.backstay.policy.Turns;
+import io.backstay.policy.RunQueue;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -22,29 +22,29 @@ final class ListSchedulesCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    Partial<List<ListedSchedule>> rows = shell.client().schedules().list();
-    shell.output().list(rows.value(), () -> table(rows.value()));
-    rows.missing().values().forEach(shell::note);
-    return rows.missing().isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+    PartialResult<List<ScheduleSummary>> rows = shell.client().schedules().list();
+    shell.output().printList(rows.value(), () -> table(rows.value()));
+    rows.missing().values().forEach(shell::printProgress);
+    return rows.missing().isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
   }
 
-  private static String table(List<ListedSchedule> rows) {
+  private static String table(List<ScheduleSummary> rows) {
     if (rows.isEmpty()) return "no schedules; for examples, see: backstay schedule add --help";
     Table table = new Table("schedule", "run", "volumes", "when", "next", "last", "outcome");
-    for (ListedSchedule row : rows)
-      table.row(
+    for (ScheduleSummary row : rows)
+      table.addRow(
           row.schedule(),
           run(row),
           row.volumes(),
           row.when(),
-          row.paused() ? "paused" : row.next().map(Quantity::time).orElse(null),
-          row.last().map(Quantity::time).orElse(null),
+          row.paused() ? "paused" : row.next().map(UnitFormat::time).orElse(null),
+          row.last().map(UnitFormat::time).orElse(null),
           row.outcome().orElse(null));
     return table.toString();
   }
 
   /** Such as "replicate to a1 at 50MiB/s, merged". */
-  private static String run(ListedSchedule row) {
+  private static String run(ScheduleSummary row) {
     StringBuilder words = new StringBuilder(row.run());
     if (row.with().containsKey("to")) words.append(" to ").append(row.with().get("to"));
     if (row.with().containsKey("archive")) words.append(" at ").append(row.with().get("archive"));
@@ -52,7 +52,8 @@ final class ListSchedulesCommand extends ShellCommand {
     if (row.with().containsKey("rateLimit"))
       words.append(" at ").append(row.with().get("rateLimit"));
     if (row.with().containsKey("merge")) words.append(", merged");
-    if (row.atOnce() != Turns.AT_ONCE_DEFAULT) words.append(", %d at once".formatted(row.atOnce()));
+    if (row.concurrency() != RunQueue.CONCURRENCY_DEFAULT)
+      words.append(", %d at once".formatted(row.concurrency()));
     return words.toString();
   }
 }

@@ -1,19 +1,19 @@
 package io.backstay.cli.run;
 
-import io.backstay.cli.command.AtOnce;
-import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.ConcurrencyOption;
+import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.DailyTime;
+import io.backstay.cli.terminal.DailyTimeParser;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.GroupClient;
-import io.backstay.client.schedule.Keep;
-import io.backstay.client.schedule.ListedPolicy;
-import io.backstay.client.schedule.NewPolicy;
+import io.backstay.client.schedule.PolicySpec;
+import io.backstay.client.schedule.PolicySummary;
+import io.backstay.client.schedule.RetentionShorthand;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.policy.Plan;
-import io.backstay.workflow.core.Span;
+import io.backstay.workflow.core.DurationParser;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -42,9 +42,9 @@ public final class PolicyCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new PolicyCommands())
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Remove().in(shell));
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell));
   }
 
   @Command(
@@ -115,18 +115,20 @@ public final class PolicyCommands {
         description = "Like --repair, but after this time, such as 10m or 1d.")
     private String repairAfter;
 
-    @Mixin private AtOnce atOnce;
+    @Mixin private ConcurrencyOption concurrency;
 
     @Override
     public Integer call() throws Exception {
       Optional<RetentionPolicy> kept =
-          Optional.ofNullable(keep).map(text -> Keep.parse(text, DailyTime.zone(zone)));
+          Optional.ofNullable(keep)
+              .map(text -> RetentionShorthand.parse(text, DailyTimeParser.zone(zone)));
       Optional<Duration> delay =
           Optional.ofNullable(repairAfter)
-              .map(Span::parse)
-              .or(() -> Optional.of(NewPolicy.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
+              .map(DurationParser::parse)
+              .or(() -> Optional.of(PolicySpec.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
       var policy =
-          new NewPolicy(name, volumes, Span.parse(every), kept, copies, atOnce.number(), delay);
+          new PolicySpec(
+              name, volumes, DurationParser.parse(every), kept, copies, concurrency.limit(), delay);
       GroupClient client = shell.client();
       ScheduleCommands.print(
           shell,
@@ -135,16 +137,16 @@ public final class PolicyCommands {
               .formatted(
                   volumes,
                   every,
-                  kept.map(Keep::words).orElse("all points"),
+                  kept.map(RetentionShorthand::describe).orElse("all points"),
                   copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies),
                   delay
-                      .map(after -> ", replaces lost copies after " + Plan.span(after))
+                      .map(after -> ", replaces lost copies after " + Plan.formatDuration(after))
                       .orElse("")));
       if (kept.isPresent())
-        RetentionText.tell(
+        RetentionPrinter.print(
             shell,
             client.volumes().records().keySet().stream()
-                .filter(Names.matching(volumes).asMatchPredicate())
+                .filter(Names.selectorPattern(volumes).asMatchPredicate())
                 .sorted()
                 .toList());
       return 0;
@@ -161,17 +163,17 @@ public final class PolicyCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<ListedPolicy> rows = shell.client().schedules().policies();
-      shell.output().list(rows, () -> table(rows));
+      List<PolicySummary> rows = shell.client().schedules().policies();
+      shell.output().printList(rows, () -> table(rows));
       return 0;
     }
 
-    private static String table(List<ListedPolicy> rows) {
+    private static String table(List<PolicySummary> rows) {
       if (rows.isEmpty()) return "no policies; for examples, see: backstay policy add --help";
       Table table =
           new Table("policy", "volumes", "covers now", "when", "keeps", "copies", "repair after");
-      for (ListedPolicy row : rows)
-        table.row(
+      for (PolicySummary row : rows)
+        table.addRow(
             row.policy(),
             row.volumes(),
             row.covers().size() == 1 ? "1 volume" : row.covers().size() + " volumes",

@@ -1,19 +1,19 @@
 package io.backstay.cli.run;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.worker.RunKey;
-import io.backstay.worker.Runs;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
@@ -38,12 +38,12 @@ public final class RunCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new RunCommands())
-        .addSubcommand(new ListAll().in(shell))
-        .addSubcommand(new Show().in(shell))
-        .addSubcommand(new Wait().in(shell))
-        .addSubcommand(new Approve().in(shell))
-        .addSubcommand(new Reject().in(shell))
-        .addSubcommand(new Cancel().in(shell));
+        .addSubcommand(new ListAll().withShell(shell))
+        .addSubcommand(new Show().withShell(shell))
+        .addSubcommand(new Wait().withShell(shell))
+        .addSubcommand(new Approve().withShell(shell))
+        .addSubcommand(new Reject().withShell(shell))
+        .addSubcommand(new Cancel().withShell(shell));
   }
 
   @Command(
@@ -53,7 +53,7 @@ public final class RunCommands {
               + " to the servers.",
       footer = "  backstay run list --volume vol0")
   static final class ListAll extends ShellCommand {
-    private static final int MOST = 100;
+    private static final int RUNS_MAX = 100;
 
     @Option(
         names = "--volume",
@@ -72,7 +72,7 @@ public final class RunCommands {
     @Option(
         names = "--limit",
         paramLabel = "N",
-        defaultValue = "" + MOST,
+        defaultValue = "" + RUNS_MAX,
         description = "Maximum number of runs. Default: ${DEFAULT-VALUE}.")
     private int limit;
 
@@ -83,45 +83,48 @@ public final class RunCommands {
           shell
               .client()
               .runs()
-              .list(Optional.ofNullable(volume), open ? Runs.Which.OPEN : Runs.Which.ALL, limit),
+              .list(
+                  Optional.ofNullable(volume),
+                  open ? TemporalRunClient.ListFilter.OPEN : TemporalRunClient.ListFilter.ALL,
+                  limit),
           ListAll::table,
           "list runs");
     }
 
-    private int listWaiting() throws RefusedException, IOException {
-      List<RecoveryClient.Recovery> recoveries =
+    private int listWaiting() throws BackstayException, IOException {
+      List<RecoveryClient.RecoverySummary> recoveries =
           shell.client().recoveries().list().stream()
               .filter(recovery -> recovery.finding().isPresent())
               .filter(recovery -> volume == null || recovery.volume().equals(volume))
               .limit(limit)
               .toList();
-      shell.output().list(recoveries, () -> waitingTable(recoveries));
+      shell.output().printList(recoveries, () -> waitingTable(recoveries));
       return 0;
     }
 
-    private static String waitingTable(List<RecoveryClient.Recovery> recoveries) {
+    private static String waitingTable(List<RecoveryClient.RecoverySummary> recoveries) {
       if (recoveries.isEmpty()) return "no recovery is waiting for approval";
       Table table = new Table("id", "volume", "started", "would lose");
-      for (RecoveryClient.Recovery recovery : recoveries)
-        table.row(
+      for (RecoveryClient.RecoverySummary recovery : recoveries)
+        table.addRow(
             recovery.id(),
             recovery.volume(),
-            Quantity.time(recovery.started()),
+            UnitFormat.time(recovery.started()),
             recovery.loses().orElse(null));
       return table + "\nto answer: backstay run approve ID, or backstay run reject ID";
     }
 
-    private static String table(List<RunClient.Listed> rows) {
+    private static String table(List<RunClient.RunSummary> rows) {
       if (rows.isEmpty()) return "no runs";
       Table table = new Table("id", "type", "volume", "state", "started", "ended", "flags");
-      for (RunClient.Listed row : rows) {
-        table.row(
+      for (RunClient.RunSummary row : rows) {
+        table.addRow(
             row.workflowId().or(row::operation).orElse("?"),
             row.type(),
             row.volume().orElse(null),
             row.state().toLowerCase(Locale.ROOT).replace('_', ' '),
-            Quantity.time(row.started()),
-            row.ended().map(Quantity::time).orElse(null),
+            UnitFormat.time(row.started()),
+            row.ended().map(UnitFormat::time).orElse(null),
             row.flags().isEmpty()
                 ? null
                 : row.flags().stream()
@@ -151,8 +154,8 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          shell.client().runs().show(new RunKey(id, runId == null ? "" : runId.toString())),
-          RunText::of);
+          shell.client().runs().describe(new RunKey(id, runId == null ? "" : runId.toString())),
+          RunFormatter::format);
       return 0;
     }
   }
@@ -187,29 +190,30 @@ public final class RunCommands {
 
     @Override
     public Integer call() throws Exception {
-      Optional<RecoverWorkflow.Question> question = shell.client().recoveries().questionOfRun(id);
+      Optional<RecoverWorkflow.ApprovalRequest> question =
+          shell.client().recoveries().questionOfRun(id);
       return question.isPresent() ? approveLoss(question.get()) : approveInput();
     }
 
-    private int approveLoss(RecoverWorkflow.Question question)
-        throws RefusedException, IOException, InterruptedException {
+    private int approveLoss(RecoverWorkflow.ApprovalRequest approvalRequest)
+        throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet()) {
-        shell.output().say(question.finding());
-        new Confirmation(shell).ask(question.volume(), question.loses());
+        shell.output().printMessage(approvalRequest.finding());
+        new ConfirmationPrompt(shell).confirm(approvalRequest.volume(), approvalRequest.loses());
       }
       print(
-          shell.client().recoveries().approve(question),
+          shell.client().recoveries().approve(approvalRequest),
           _ -> "the recovery is resuming; to follow it: backstay run wait " + id);
       return 0;
     }
 
-    private int approveInput() throws RefusedException, IOException, InterruptedException {
+    private int approveInput() throws BackstayException, IOException, InterruptedException {
       RunClient runs = shell.client().runs();
-      RunClient.Unapproved waiting = runs.previewApproval(id);
+      RunClient.UnapprovedRun waiting = runs.previewApproval(id);
       RunInput<?> input = waiting.input();
-      shell.output().say(input.summary());
+      shell.output().printMessage(input.summary());
       if (input.needsGrant() && !yes.isSet())
-        new Confirmation(shell).ask(input.volume(), "data of " + input.volume());
+        new ConfirmationPrompt(shell).confirm(input.volume(), "data of " + input.volume());
       print(
           runs.approve(waiting),
           approved ->
@@ -233,7 +237,7 @@ public final class RunCommands {
     public Integer call() throws Exception {
       RecoveryClient recoveries = shell.client().recoveries();
       print(
-          recoveries.refuse(recoveries.asked(id)),
+          recoveries.reject(recoveries.requirePendingRequest(id)),
           answer -> "the recovery of %s is stopping; no data was lost".formatted(answer.volume()));
       return 0;
     }
@@ -257,19 +261,21 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       RunClient runs = shell.client().runs();
-      RunClient.Ended cancelled = runs.cancel(id, shell::note);
+      RunClient.CancelResult cancelled = runs.cancel(id, shell::printProgress);
       print(
           detach.isSet()
               ? cancelled
-              : runs.awaitCancellation(cancelled, note -> shell.output().say(Quantity.times(note))),
+              : runs.awaitCancellation(
+                  cancelled, note -> shell.output().printMessage(UnitFormat.localizeTimes(note))),
           Cancel::text);
       return 0;
     }
 
-    private static String text(RunClient.Ended ended) {
-      String state = ended.workflowId() + ": " + ended.state().toLowerCase(Locale.ROOT);
-      return ended.state().equals("CANCELLED")
-          ? state + "; " + RunHandle.left(ended.workflowId())
+    private static String text(RunClient.CancelResult cancelResult) {
+      String state =
+          cancelResult.workflowId() + ": " + cancelResult.state().toLowerCase(Locale.ROOT);
+      return cancelResult.state().equals("CANCELLED")
+          ? state + "; " + RunHandle.describeLeftovers(cancelResult.workflowId())
           : state;
     }
   }

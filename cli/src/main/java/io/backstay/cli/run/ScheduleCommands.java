@@ -2,9 +2,9 @@ package io.backstay.cli.run;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.LocalTime;
+import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.client.schedule.ScheduleClient;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.time.Instant;
 import picocli.CommandLine;
@@ -25,34 +25,34 @@ public final class ScheduleCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ScheduleCommands())
-        .addSubcommand(new AddScheduleCommand().in(shell))
-        .addSubcommand(new ListSchedulesCommand().in(shell))
-        .addSubcommand(new Pause().in(shell))
-        .addSubcommand(new Resume().in(shell))
-        .addSubcommand(new Trigger().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new Backfill().in(shell));
+        .addSubcommand(new AddScheduleCommand().withShell(shell))
+        .addSubcommand(new ListSchedulesCommand().withShell(shell))
+        .addSubcommand(new Pause().withShell(shell))
+        .addSubcommand(new Resume().withShell(shell))
+        .addSubcommand(new Trigger().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new Backfill().withShell(shell));
   }
 
-  static void print(Shell shell, ScheduleClient.Changed changed, String words) {
+  static void print(Shell shell, ScheduleClient.ChangeResult changed, String words) {
     String later =
         changed
             .waitsFor()
-            .map(why -> "\nthis takes effect as soon as Temporal is back: " + why)
+            .map(reason -> "\nthis takes effect as soon as Temporal is back: " + reason)
             .orElse("");
-    shell.output().object(changed, () -> changed.schedule() + ": " + words + later);
+    shell.output().printObject(changed, () -> changed.schedule() + ": " + words + later);
   }
 
   abstract static class Change extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
     String name;
 
-    abstract ScheduleClient.Changed change(ScheduleClient schedules)
-        throws RefusedException, IOException, InterruptedException;
+    abstract ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException;
 
     @Override
     public Integer call() throws Exception {
-      ScheduleClient.Changed changed = change(shell.client().schedules());
+      ScheduleClient.ChangeResult changed = change(shell.client().schedules());
       ScheduleCommands.print(shell, changed, changed.change());
       return 0;
     }
@@ -64,8 +64,8 @@ public final class ScheduleCommands {
       footer = "  backstay schedule pause offsite")
   static final class Pause extends Change {
     @Override
-    ScheduleClient.Changed change(ScheduleClient schedules)
-        throws RefusedException, IOException, InterruptedException {
+    ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException {
       return schedules.pause(name);
     }
   }
@@ -76,8 +76,8 @@ public final class ScheduleCommands {
       footer = "  backstay schedule resume offsite")
   static final class Resume extends Change {
     @Override
-    ScheduleClient.Changed change(ScheduleClient schedules)
-        throws RefusedException, IOException, InterruptedException {
+    ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException {
       return schedules.resume(name);
     }
   }
@@ -88,8 +88,8 @@ public final class ScheduleCommands {
       footer = "  backstay schedule trigger offsite")
   static final class Trigger extends Change {
     @Override
-    ScheduleClient.Changed change(ScheduleClient schedules)
-        throws RefusedException, IOException, InterruptedException {
+    ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException {
       return schedules.trigger(name);
     }
   }
@@ -100,8 +100,8 @@ public final class ScheduleCommands {
       footer = "  backstay schedule remove offsite")
   static final class Remove extends Change {
     @Override
-    ScheduleClient.Changed change(ScheduleClient schedules)
-        throws RefusedException, IOException, InterruptedException {
+    ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException {
       return schedules.remove(name);
     }
   }
@@ -130,9 +130,9 @@ public final class ScheduleCommands {
 
     @Override
     public Integer call() throws Exception {
-      LocalTime clock = LocalTime.ofThisMachine();
-      Instant begin = clock.read(since, shell.time().now());
-      Instant end = clock.read(until, shell.time().now());
+      LocalTimeFormat clock = LocalTimeFormat.systemDefault();
+      Instant begin = clock.parse(since, shell.env().now());
+      Instant end = clock.parse(until, shell.env().now());
       ScheduleCommands.print(
           shell, shell.client().schedules().backfill(name, begin, end), "starting the missed runs");
       return 0;

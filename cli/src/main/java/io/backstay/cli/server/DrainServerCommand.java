@@ -53,7 +53,7 @@ public final class DrainServerCommand extends ShellCommand {
     var input = new DrainWorkflow.Input(server, to, acceptGap);
     if (!dryRun.isSet()) return run(input, detach.stay());
     List<DrainPreview> previews = shell.client().servers().previewDrain(input);
-    shell.output().list(previews, () -> text(previews));
+    shell.output().printList(previews, () -> text(previews));
     return 0;
   }
 

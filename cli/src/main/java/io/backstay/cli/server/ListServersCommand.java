@@ -1,8 +1,8 @@
 package io.backstay.cli.server;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.Names;
@@ -24,21 +24,21 @@ public final class ListServersCommand extends ShellCommand {
     return print(shell.client().status().servers(), ListServersCommand::text, "list the servers");
   }
 
-  static String text(List<StatusClient.ListedServer> servers) {
+  static String text(List<StatusClient.ServerSummary> servers) {
     Table table =
         new Table("server", "role", "node", "labels", "address", "state", "last seen", "volumes");
-    for (StatusClient.ListedServer server : servers)
-      table.row(
+    for (StatusClient.ServerSummary server : servers)
+      table.addRow(
           server.name(),
-          server.role().word(),
-          server.node(),
-          server.labels().isEmpty() ? null : ServerRecord.words(server.labels()),
+          server.role().externalName(),
+          server.host(),
+          server.labels().isEmpty() ? null : ServerRecord.formatLabels(server.labels()),
           server.address(),
           server.state(),
           server.state() == StatusReport.State.UP
               ? "now"
-              : server.lastSeen().map(Quantity::time).orElse(null),
-          server.volumes().isEmpty() ? null : Names.some(server.volumes()));
+              : server.lastSeen().map(UnitFormat::time).orElse(null),
+          server.volumes().isEmpty() ? null : Names.summarize(server.volumes()));
     return table.toString();
   }
 }

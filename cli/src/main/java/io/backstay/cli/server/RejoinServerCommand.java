@@ -23,7 +23,7 @@ public final class RejoinServerCommand extends ShellCommand {
     return 0;
   }
 
-  private static String text(ServerClient.Rejoined done) {
+  private static String text(ServerClient.RejoinResult done) {
     return "%s has rejoined the group (history %s). Its diverged data (history %s) is quarantined; next: backstay recover run"
         .formatted(done.server(), done.history(), done.left());
   }

@@ -24,27 +24,27 @@ public final class RemoveServerCommand extends ShellCommand {
    * @param files directory with the server's data; empty if it was on another host
    * @param stillRunning processes that have not exited yet
    */
-  record Removed(String server, Optional<Path> files, List<String> stillRunning) {}
+  record Result(String server, Optional<Path> files, List<String> stillRunning) {}
 
   @Override
   public Integer call() throws Exception {
-    List<String> left = shell.localGroup().remove(server, shell::note);
+    List<String> left = shell.localGroup().removeServer(server, shell::printProgress);
     Path files = shell.layout().serverDirectory(server);
     print(
-        new Removed(server, Optional.of(files).filter(Files::isDirectory), left),
+        new Result(server, Optional.of(files).filter(Files::isDirectory), left),
         RemoveServerCommand::text);
     return 0;
   }
 
-  private static String text(Removed removed) {
-    StringBuilder text = new StringBuilder(removed.server() + " was removed from the group");
-    removed
+  private static String text(Result result) {
+    StringBuilder text = new StringBuilder(result.server() + " was removed from the group");
+    result
         .files()
         .ifPresent(files ->
             text.append(
                 "; its files are still in %s; delete them when you no longer need them"
                     .formatted(files)));
-    removed.stillRunning().forEach(one -> text.append("\n! still running: ").append(one));
+    result.stillRunning().forEach(one -> text.append("\n! still running: ").append(one));
     return text.toString();
   }
 }

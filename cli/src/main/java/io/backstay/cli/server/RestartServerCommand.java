@@ -1,16 +1,16 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
-import io.backstay.client.server.UsedDisks;
+import io.backstay.client.server.DisksInUse;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Version;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -40,56 +40,56 @@ public final class RestartServerCommand extends ShellCommand {
   /**
    * @param software the version that the servers now run
    */
-  record Restarted(List<String> servers, String software) {}
+  record Result(List<String> servers, String software) {}
 
   @Override
   public Integer call() throws Exception {
     LocalGroup group = shell.localGroup();
-    GroupFile file = group.running();
+    GroupFile file = group.requireRunning();
     GroupClient client = group.client(file);
     List<String> wanted =
-        names.isEmpty() ? outdatedHere(client.status().withVolumes(), file) : names;
-    for (String name : wanted) requireHere(file, name);
+        names.isEmpty() ? outdatedLocalServers(client.status().reportWithVolumes(), file) : names;
+    for (String name : wanted) requireLocal(file, name);
     List<ServerRecord> records =
         file.servers().stream().filter(one -> wanted.contains(one.name())).toList();
     if (!yes)
-      new Confirmation(shell)
-          .disconnect(
-              client.servers().usedDisks(records, UsedDisks.Outage.RESTART),
+      new ConfirmationPrompt(shell)
+          .confirmDisconnect(
+              client.servers().disksInUse(records, DisksInUse.OutageKind.RESTART),
               "restart " + String.join(", ", wanted));
-    group.processes().restart(wanted, group.connection(), shell::note);
-    print(new Restarted(wanted, Version.software()), RestartServerCommand::text);
+    group.controller().restart(wanted, group.connection(), shell::printProgress);
+    print(new Result(wanted, Version.fullVersion()), RestartServerCommand::text);
     return 0;
   }
 
   /** The reachable servers whose build differs from that of this process. */
-  public static List<String> outdated(StatusReport report) {
+  public static List<String> outdatedServers(StatusReport report) {
     return report.servers().stream()
         .filter(server ->
-            server.software().filter(version -> !version.equals(Version.software())).isPresent())
+            server.software().filter(version -> !version.equals(Version.fullVersion())).isPresent())
         .map(StatusReport.Server::name)
         .toList();
   }
 
   /** The outdated servers on this host. Servers on other hosts cannot be restarted from here. */
-  public static List<String> outdatedHere(StatusReport report, GroupFile group) {
-    return outdated(report).stream().filter(group::has).toList();
+  public static List<String> outdatedLocalServers(StatusReport report, GroupFile group) {
+    return outdatedServers(report).stream().filter(group::hasServer).toList();
   }
 
-  private static void requireHere(GroupFile file, String name) throws RefusedException {
-    if (file.has(name)) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.UNKNOWN_SERVER, "there is no server '%s' on this host".formatted(name))
+  private static void requireLocal(GroupFile file, String name) throws BackstayException {
+    if (file.hasServer(name)) return;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_SERVER, "there is no server '%s' on this host".formatted(name))
             .attempted("restart " + name)
             .found(String.join(", ", file.servers().stream().map(ServerRecord::name).toList()))
             .next("to see all servers: backstay server list"));
   }
 
-  private static String text(Restarted restarted) {
-    return restarted.servers.isEmpty()
-        ? "nothing to restart: all servers are running " + restarted.software
+  private static String text(Result result) {
+    return result.servers.isEmpty()
+        ? "nothing to restart: all servers are running " + result.software
         : "restarted: %s; they run %s"
-            .formatted(String.join(", ", restarted.servers), restarted.software);
+            .formatted(String.join(", ", result.servers), result.software);
   }
 }

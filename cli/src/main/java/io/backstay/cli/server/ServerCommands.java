@@ -3,22 +3,22 @@ package io.backstay.cli.server;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.process.LogSetup;
-import io.backstay.cli.process.RoleProcess;
-import io.backstay.device.OwnDirectory;
+import io.backstay.cli.process.ServerRunner;
+import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.connection.HostReporter;
-import io.backstay.host.failure.SimulatedFailures;
+import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.ServerDirectory;
-import io.backstay.host.join.Admission;
-import io.backstay.host.join.Upkeep;
-import io.backstay.host.supervisor.LostCatalog;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.join.CredentialDistributor;
+import io.backstay.host.join.JoinService;
+import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.host.supervisor.Supervisor;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,16 +47,16 @@ public final class ServerCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new ServerCommands())
-        .addSubcommand(new ListServersCommand().in(shell))
-        .addSubcommand(new SetServerCommand().in(shell))
-        .addSubcommand(new RestartServerCommand().in(shell))
-        .addSubcommand(new DrainServerCommand().in(shell))
-        .addSubcommand(new RemoveServerCommand().in(shell))
-        .addSubcommand(new RejoinServerCommand().in(shell))
-        .addSubcommand(new Run().in(shell))
-        .addSubcommand(new Admit().in(shell))
-        .addSubcommand(new KeepUp().in(shell))
-        .addSubcommand(new Supervise().in(shell));
+        .addSubcommand(new ListServersCommand().withShell(shell))
+        .addSubcommand(new SetServerCommand().withShell(shell))
+        .addSubcommand(new RestartServerCommand().withShell(shell))
+        .addSubcommand(new DrainServerCommand().withShell(shell))
+        .addSubcommand(new RemoveServerCommand().withShell(shell))
+        .addSubcommand(new RejoinServerCommand().withShell(shell))
+        .addSubcommand(new Run().withShell(shell))
+        .addSubcommand(new Admit().withShell(shell))
+        .addSubcommand(new KeepUp().withShell(shell))
+        .addSubcommand(new Supervise().withShell(shell));
   }
 
   @Command(
@@ -88,11 +88,12 @@ public final class ServerCommands {
 
     @Override
     public Integer call() throws Exception {
-      LogSetup.asServer(logFile);
+      LogSetup.configureForServer(logFile);
       ServerConfig read = ServerConfig.read(config);
-      OwnDirectory.require(Path.of(read.directory()));
+      DirectoryOwnerCheck.requireSecure(Path.of(read.directory()));
       requireFiles(read);
-      new RoleProcess(read, Optional.ofNullable(failures).map(SimulatedFailures::new), shell.time())
+      new ServerRunner(
+              read, Optional.ofNullable(failures).map(SimulatedFailureStore::new), shell.env())
           .run();
       return 0;
     }
@@ -100,18 +101,19 @@ public final class ServerCommands {
     /**
      * Refuses to start if the server's disk is not mounted and its directory is empty (rule P1).
      */
-    private void requireFiles(ServerConfig server) throws IOException, RefusedException {
-      if (!ServerDirectory.isOf(server.role())) return;
-      Optional<Layout> group = Layout.ofServer(server.directory()).filter(Layout::exists);
+    private void requireFiles(ServerConfig server) throws IOException, BackstayException {
+      if (!ServerDirectoryCheck.appliesTo(server.role())) return;
+      Optional<GroupLayout> group =
+          GroupLayout.ofServer(server.directory()).filter(GroupLayout::exists);
       // Only root can read all copies of the catalog. Other users rely on the supervisor's earlier
       // check.
-      boolean canLook = group.isPresent() && Files.isReadable(group.get().groupFile());
-      if (server.role() == Role.CATALOG && canLook) {
-        Optional<LostCatalog.Lost> lost =
-            new LostCatalog(group.get(), GroupFile.read(group.get())).lookAtFiles();
-        if (lost.isPresent()) throw new RefusedException(lost.get().why());
+      boolean canInspect = group.isPresent() && Files.isReadable(group.get().groupFile());
+      if (server.role() == Role.CATALOG && canInspect) {
+        Optional<CatalogLossHandler.Loss> lost =
+            new CatalogLossHandler(group.get(), GroupFile.read(group.get())).checkFiles();
+        if (lost.isPresent()) throw new BackstayException(lost.get().reason());
       }
-      new ServerDirectory(server.name(), Path.of(server.directory()), config).claim();
+      new ServerDirectoryCheck(server.name(), Path.of(server.directory()), config).claim();
     }
   }
 
@@ -122,12 +124,12 @@ public final class ServerCommands {
   static final class Admit extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      OwnDirectory.require(shell.layout().directory());
-      LogSetup.asServer(Optional.of(shell.layout().log("invitations").toString()));
+      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
+      LogSetup.configureForServer(Optional.of(shell.layout().logFile("invitations").toString()));
       LocalGroup group = shell.localGroup();
-      GroupFile file = group.read();
-      new Admission(shell.layout(), group.connection(), shell.time())
-          .serve(() -> group.processes().lives(file));
+      GroupFile file = group.readGroupFile();
+      new JoinService(shell.layout(), group.connection(), shell.env())
+          .serve(() -> group.controller().isRunning(file));
       return 0;
     }
   }
@@ -140,9 +142,9 @@ public final class ServerCommands {
   static final class KeepUp extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      OwnDirectory.require(shell.layout().directory());
-      LogSetup.asServer(Optional.of(shell.layout().log("upkeep").toString()));
-      new Upkeep(shell.layout(), shell.localGroup().connection(), shell.time()).run();
+      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
+      LogSetup.configureForServer(Optional.of(shell.layout().logFile("upkeep").toString()));
+      new CredentialDistributor(shell.layout(), shell.localGroup().connection(), shell.env()).run();
       return 0;
     }
   }
@@ -156,17 +158,17 @@ public final class ServerCommands {
         names = "--while",
         paramLabel = "PID",
         description = "Stop the group when the specified process exits.")
-    private Optional<Long> onlyWhile = Optional.empty();
+    private Optional<Long> ownerPid = Optional.empty();
 
     @Override
     public Integer call() throws Exception {
-      OwnDirectory.require(shell.layout().directory());
-      LogSetup.asServer(Optional.of(shell.layout().log("supervisor").toString()));
-      Layout layout = shell.layout();
+      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
+      LogSetup.configureForServer(Optional.of(shell.layout().logFile("supervisor").toString()));
+      GroupLayout layout = shell.layout();
       GroupFile group = GroupFile.read(layout);
-      Function<Time, PeriodicTask> reporter =
-          time -> new HostReporter(layout, group, shell.isDefaultDirectory(), time).start();
-      new Supervisor(layout, reporter, shell.launch(), onlyWhile, shell.time()).run();
+      Function<Env, PeriodicTask> reporter =
+          env -> new HostReporter(layout, group, shell.isDefaultDirectory(), env).start();
+      new Supervisor(layout, reporter, shell.launcher(), ownerPid, shell.env()).run();
       return 0;
     }
   }

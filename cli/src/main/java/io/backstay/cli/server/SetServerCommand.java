@@ -43,13 +43,14 @@ public final class SetServerCommand extends ShellCommand {
       if (labels.containsKey(label))
         throw new IllegalArgumentException(
             "label '%s' cannot be both set and removed".formatted(label));
-    ServerRecord.checked(labels);
-    print(shell.client().servers().label(server, labels, removed), SetServerCommand::text);
+    ServerRecord.validateLabels(labels);
+    print(shell.client().servers().updateLabels(server, labels, removed), SetServerCommand::text);
     return 0;
   }
 
-  private static String text(ServerClient.Changed changed) {
-    String now = changed.labels().isEmpty() ? "no labels" : ServerRecord.words(changed.labels());
+  private static String text(ServerClient.LabelChange changed) {
+    String now =
+        changed.labels().isEmpty() ? "no labels" : ServerRecord.formatLabels(changed.labels());
     return "%s: %s%s"
         .formatted(
             changed.server(), now, changed.labels().equals(changed.before()) ? ", as before" : "");

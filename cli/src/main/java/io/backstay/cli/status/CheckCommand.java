@@ -1,13 +1,13 @@
 package io.backstay.cli.status;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.status.Health;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.status.HealthReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.RefusedException;
-import io.backstay.workflow.core.Span;
+import io.backstay.model.BackstayException;
+import io.backstay.workflow.core.DurationParser;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -64,46 +64,50 @@ public final class CheckCommand extends ShellCommand {
   @Override
   public Integer call() throws InterruptedException {
     try {
-      Health health = health();
+      HealthReport health = health();
       // When volumes are specified, unrelated servers are not checked.
       boolean isOnlyVolumes = health.findings().isEmpty() && !volumes.isEmpty();
       print(
           health, _ -> isOnlyVolumes ? "OK: protected volumes: " + health.volumes() : text(health));
       return health.level().ordinal();
-    } catch (IOException | RefusedException | IllegalArgumentException e) {
-      Failure why = Failure.of(e, "backstay check");
-      Health.Level unknown = Health.Level.UNKNOWN;
-      String problem = why.found().isEmpty() ? why.message() : why.message() + ": " + why.found();
-      Health health =
-          new Health(unknown, 0, List.of(new Health.Finding(unknown, "group", problem)));
-      shell.output().object(health, () -> text(health));
+    } catch (IOException | BackstayException | IllegalArgumentException e) {
+      CommandError reason = CommandError.of(e, "backstay check");
+      HealthReport.Level unknown = HealthReport.Level.UNKNOWN;
+      String problem =
+          reason.found().isEmpty() ? reason.message() : reason.message() + ": " + reason.found();
+      HealthReport health =
+          new HealthReport(
+              unknown, 0, List.of(new HealthReport.Finding(unknown, "group", problem)));
+      shell.output().printObject(health, () -> text(health));
       return EXIT_UNKNOWN;
     }
   }
 
-  private Health health() throws IOException, InterruptedException, RefusedException {
-    Health.AgesMax ages =
-        new Health.AgesMax(
-            Optional.ofNullable(warning).map(Span::parse),
-            Optional.ofNullable(critical).map(Span::parse));
+  private HealthReport health() throws IOException, InterruptedException, BackstayException {
+    HealthReport.AgeLimits ages =
+        new HealthReport.AgeLimits(
+            Optional.ofNullable(warning).map(DurationParser::parse),
+            Optional.ofNullable(critical).map(DurationParser::parse));
     LocalGroup here = shell.localGroup();
-    GroupFile file = here.read();
-    if (here.isStopped(file)) return stopped(here);
+    GroupFile file = here.readGroupFile();
+    if (here.isStopped(file)) return stoppedHealth(here);
     return here.client(file).status().health(volumes, ages);
   }
 
-  private static Health stopped(LocalGroup here) {
-    Health.Level critical = Health.Level.CRITICAL;
-    return new Health(
-        critical, 0, List.of(new Health.Finding(critical, "group", here.stopped().message())));
+  private static HealthReport stoppedHealth(LocalGroup here) {
+    HealthReport.Level critical = HealthReport.Level.CRITICAL;
+    return new HealthReport(
+        critical,
+        0,
+        List.of(new HealthReport.Finding(critical, "group", here.stoppedError().message())));
   }
 
   /** Some monitoring systems show only the first line. */
-  static String text(Health health) {
-    List<Health.Finding> findings = health.findings();
+  static String text(HealthReport health) {
+    List<HealthReport.Finding> findings = health.findings();
     if (findings.isEmpty())
       return "OK: all servers are responding, protected volumes: %d".formatted(health.volumes());
-    Health.Finding worst = findings.getFirst();
+    HealthReport.Finding worst = findings.getFirst();
     String more = findings.size() == 1 ? "" : " (and %d more)".formatted(findings.size() - 1);
     return "%s: %s%s".formatted(health.level(), line(worst), more)
         + findings.stream()
@@ -112,7 +116,7 @@ public final class CheckCommand extends ShellCommand {
             .collect(Collectors.joining());
   }
 
-  private static String line(Health.Finding finding) {
-    return "%s: %s".formatted(finding.about(), Quantity.times(finding.problem()));
+  private static String line(HealthReport.Finding finding) {
+    return "%s: %s".formatted(finding.about(), UnitFormat.localizeTimes(finding.problem()));
   }
 }

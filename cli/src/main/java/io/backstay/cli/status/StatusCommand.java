@@ -1,26 +1,26 @@
 package io.backstay.cli.status;
 
-import io.backstay.cli.catalog.CatalogText;
+import io.backstay.cli.catalog.CatalogFormatter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.cli.terminal.Output;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.connection.Failure;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.BucketStatus;
-import io.backstay.client.status.Health;
-import io.backstay.client.status.Hops;
-import io.backstay.client.status.ServerDisk;
-import io.backstay.client.status.ServerPool;
+import io.backstay.client.status.HealthReport;
+import io.backstay.client.status.PipelineStatus;
+import io.backstay.client.status.PoolStatus;
+import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusReport;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Version;
 import io.backstay.host.kit.KitKey;
-import io.backstay.policy.DurationText;
-import io.backstay.wire.Protocol;
-import io.backstay.wire.Recoverable;
+import io.backstay.policy.DurationFormatter;
+import io.backstay.wire.ProtocolVersion;
+import io.backstay.wire.TrashEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -66,27 +66,28 @@ public final class StatusCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     LocalGroup here = shell.localGroup();
-    GroupFile file = here.read();
+    GroupFile file = here.readGroupFile();
     Output output = shell.output();
     boolean stopped = here.isStopped(file);
-    if (stopped && !output.format().forMachines()) return stopped(here);
+    if (stopped && !output.format().isMachineReadable()) return printStopped(here);
     StatusReport report = here.client(file).status().report();
-    Optional<String> noKit = noKit(file, report);
-    output.object(
+    Optional<String> noKit = missingKitWarning(file, report);
+    output.printObject(
         report,
         () ->
             text(report, all ? Integer.MAX_VALUE : ROWS_MAX)
                 + noKit.map("\n\n"::concat).orElse(""));
-    if (stopped) return stopped(here);
-    return report.notUp().isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+    if (stopped) return printStopped(here);
+    return report.unreachableProcesses().isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
   }
 
-  private Optional<String> noKit(GroupFile group, StatusReport report) throws IOException {
+  private Optional<String> missingKitWarning(GroupFile group, StatusReport report)
+      throws IOException {
     // A kit is needed only if there are volumes, and only the first host has the keys to write it.
     boolean isWanted =
         !report.volumes().isEmpty()
-            && group.isOfFirstHost()
-            && Files.isDirectory(shell.layout().authority())
+            && group.isFirstHost()
+            && Files.isDirectory(shell.layout().caDirectory())
             && KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase).isEmpty();
     return isWanted
         ? Optional.of(
@@ -95,10 +96,10 @@ public final class StatusCommand extends ShellCommand {
         : Optional.empty();
   }
 
-  private int stopped(LocalGroup here) {
-    Failure failure = Failure.of(here.stopped());
-    shell.output().error(failure);
-    return failure.exit();
+  private int printStopped(LocalGroup here) {
+    CommandError commandError = CommandError.of(here.stoppedError());
+    shell.output().printError(commandError);
+    return commandError.exit();
   }
 
   static String servers(StatusReport report) {
@@ -108,20 +109,20 @@ public final class StatusCommand extends ShellCommand {
     // The table omits columns without a heading, so the version appears only if a server is
     // outdated.
     Table servers =
-        new Table(RestartServerCommand.outdated(report).isEmpty() ? heads : withVersion);
+        new Table(RestartServerCommand.outdatedServers(report).isEmpty() ? heads : withVersion);
     for (StatusReport.Server server : report.servers()) {
-      servers.row(
+      servers.addRow(
           server.name(),
-          server.role().word(),
+          server.role().externalName(),
           server.pid().orElse(null),
           server.address(),
           state(server.state(), server.since()),
           server.certificateDaysLeft().map(days -> days + " days").orElse(null),
-          server.disk().map(ServerDisk::free).orElse(null),
+          server.disk().map(ServerDiskUsage::describeFreeSpace).orElse(null),
           server.software().orElse(null));
     }
     StatusReport.Temporal temporal = report.temporal();
-    servers.row(
+    servers.addRow(
         "temporal",
         temporal.embedded()
                 || report.catalog().filter(nodes -> nodes.externalTemporal().isEmpty()).isPresent()
@@ -147,19 +148,24 @@ public final class StatusCommand extends ShellCommand {
     for (StatusReport.Server server : report.servers())
       server
           .pool()
-          .ifPresent(pool -> text.append("\n").append(new ServerPool(server.name(), pool).line()));
-    for (BucketStatus bucket : report.buckets()) text.append("\n").append(bucket.line());
-    report.catalog().ifPresent(nodes -> text.append("\n").append(CatalogText.line(nodes)));
-    if (!RestartServerCommand.outdated(report).isEmpty())
+          .ifPresent(
+              pool -> text.append("\n").append(new PoolStatus(server.name(), pool).summary()));
+    for (BucketStatus bucket : report.buckets()) text.append("\n").append(bucket.summary());
+    report
+        .catalog()
+        .ifPresent(nodes -> text.append("\n").append(CatalogFormatter.summaryLine(nodes)));
+    if (!RestartServerCommand.outdatedServers(report).isEmpty())
       text.append(
           "\nthis command is version %s; to restart servers that are on a different version, run this on their hosts: backstay server restart"
-              .formatted(Version.software()));
-    else if (report.protocol() < Protocol.VERSION_MAX)
+              .formatted(Version.fullVersion()));
+    else if (report.protocol() < ProtocolVersion.VERSION_MAX)
       text.append(
           "\nthe group does not use the new features of %s yet, so you can still roll back; to enable the features: backstay host upgrade --finish"
-              .formatted(Version.software()));
+              .formatted(Version.fullVersion()));
     for (Problem problem : report.serverProblems())
-      text.append("\n! %s: %s".formatted(problem.about(), Quantity.times(problem.line())));
+      text.append(
+          "\n! %s: %s"
+              .formatted(problem.subjectName(), UnitFormat.localizeTimes(problem.summary())));
     StatusReport.Temporal temporal = report.temporal();
     text.append("\n\nTemporal: namespace ").append(temporal.namespace());
     if (!temporal.uiUrl().isEmpty()) text.append(", web UI ").append(temporal.uiUrl());
@@ -169,10 +175,10 @@ public final class StatusCommand extends ShellCommand {
     int deleted = report.deleted().size();
     report.deleted().stream()
         .limit(DELETED_MAX)
-        .forEach(one -> text.append("\n").append(words(one)));
+        .forEach(one -> text.append("\n").append(describeDeleted(one)));
     if (deleted > DELETED_MAX)
       text.append("\nand %d more: backstay volume list --deleted".formatted(deleted - DELETED_MAX));
-    List<String> operations = OperationsText.lines(report.operations(), report.time());
+    List<String> operations = OperationFormatter.lines(report.operations(), report.time());
     if (!operations.isEmpty()) text.append("\n\n").append(String.join("\n", operations));
     if (text.indexOf("\n! ") >= 0) text.append("\n\nnext: backstay doctor");
     return text.toString();
@@ -190,18 +196,18 @@ public final class StatusCommand extends ShellCommand {
     if (oldest.isEmpty()) return Optional.empty();
     StringJoiner line = new StringJoiner(", ", "scrub, age of the oldest unread byte: ", "");
     oldest.forEach((archive, since) ->
-        line.add(archive + " " + DurationText.text(Duration.between(since, report.time()))));
+        line.add(archive + " " + DurationFormatter.format(Duration.between(since, report.time()))));
     return Optional.of(line.toString());
   }
 
-  private static String words(Recoverable one) {
+  private static String describeDeleted(TrashEntry one) {
     return "deleted: %s%s, %s kept on %s until %s; to recover it: backstay %s undelete %s%s"
         .formatted(
             one.volume(),
             one.gid().map(gid -> " point " + gid).orElse(""),
-            one.storedBytes().map(Quantity::bytes).orElse("its points"),
+            one.storedBytes().map(UnitFormat::bytes).orElse("its points"),
             one.archive(),
-            Quantity.time(one.until()),
+            UnitFormat.time(one.until()),
             one.gid().isPresent() ? "point" : "volume",
             one.copy(),
             one.gid().map(gid -> " --gid " + gid).orElse(""));
@@ -210,23 +216,23 @@ public final class StatusCommand extends ShellCommand {
   private static String state(StatusReport.State state, Optional<Instant> since) {
     // For an unreachable server, show when this command last reached it.
     String word = state == StatusReport.State.UNKNOWN ? ", last seen " : " since ";
-    return state + since.map(moment -> word + Quantity.time(moment)).orElse("");
+    return state + since.map(moment -> word + UnitFormat.time(moment)).orElse("");
   }
 
   private static String summary(StatusReport report) {
     List<StatusReport.Volume> volumes = report.volumes();
     Map<StatusReport.Protection, Integer> counts = new EnumMap<>(StatusReport.Protection.class);
     volumes.forEach(volume -> counts.merge(volume.protection(), 1, Integer::sum));
-    List<StatusReport.Volume> urgent = Health.needingAttention(volumes);
+    List<StatusReport.Volume> urgent = HealthReport.unhealthyVolumes(volumes);
     StringBuilder text =
         new StringBuilder(
             "%d volumes, %s; protected: %s\n"
                 .formatted(
                     volumes.size(),
-                    Quantity.bytes(
+                    UnitFormat.bytes(
                         volumes.stream().mapToLong(StatusReport.Volume::sizeBytes).sum()),
                     counts.entrySet().stream()
-                        .map(one -> one.getValue() + " " + one.getKey().words())
+                        .map(one -> one.getValue() + " " + one.getKey().description())
                         .collect(Collectors.joining(", "))));
     if (urgent.isEmpty()) text.append("no volume needs attention\n");
     else
@@ -258,36 +264,44 @@ public final class StatusCommand extends ShellCommand {
             "age",
             "other copies");
     StringBuilder standbys = new StringBuilder();
-    StringBuilder troubles = new StringBuilder();
+    StringBuilder problems = new StringBuilder();
     for (StatusReport.Volume volume : volumes) {
-      table.row(
+      table.addRow(
           volume.name(),
-          volume.kind().word(),
-          Quantity.bytes(volume.sizeBytes()),
+          volume.kind().externalName(),
+          UnitFormat.bytes(volume.sizeBytes()),
           stored(volume),
-          protection(volume, now),
+          protectionText(volume, now),
           volume
               .newestRestorable()
-              .map(point -> "gid %d, %s".formatted(point.gid(), Quantity.time(point.time())))
+              .map(point -> "gid %d, %s".formatted(point.gid(), UnitFormat.time(point.time())))
               .orElse(null),
-          age(volume),
-          others(volume));
+          ageText(volume),
+          replicasText(volume));
       for (StatusReport.Standby standby : volume.standbys())
-        standbys.append("\n").append(volume.name()).append(": standby ").append(standby.words());
-      for (String trouble : volume.trouble())
-        troubles.append("\n! ").append(volume.name()).append(": ").append(Quantity.times(trouble));
+        standbys
+            .append("\n")
+            .append(volume.name())
+            .append(": standby ")
+            .append(standby.description());
+      for (String error : volume.errors())
+        problems
+            .append("\n! ")
+            .append(volume.name())
+            .append(": ")
+            .append(UnitFormat.localizeTimes(error));
     }
     String all = standbys.isEmpty() ? table.toString() : table + "\n" + standbys;
-    return troubles.isEmpty() ? all : all + "\n" + troubles;
+    return problems.isEmpty() ? all : all + "\n" + problems;
   }
 
   /** Such as "continuous, proven 3 h ago". */
-  static String protection(StatusReport.Volume volume, Instant now) {
-    return volume.protection().words()
+  static String protectionText(StatusReport.Volume volume, Instant now) {
+    return volume.protection().description()
         + volume
             .proven()
-            .map(
-                time -> ", proven %s ago".formatted(DurationText.text(Duration.between(time, now))))
+            .map(time ->
+                ", proven %s ago".formatted(DurationFormatter.format(Duration.between(time, now))))
             .orElse("");
   }
 
@@ -297,27 +311,27 @@ public final class StatusCommand extends ShellCommand {
     copies(volume)
         .forEach(copy ->
             copy.storedBytes()
-                .ifPresent(bytes -> places.add(copy.server() + " " + Quantity.bytes(bytes))));
-    for (Hops.AtProxy proxy : volume.hops().proxies())
+                .ifPresent(bytes -> places.add(copy.server() + " " + UnitFormat.bytes(bytes))));
+    for (PipelineStatus.ProxyStage proxy : volume.hops().proxies())
       proxy
           .spool()
           .filter(spool -> spool.bytes() > 0)
-          .ifPresent(spool -> places.add(proxy.server() + " " + Quantity.bytes(spool.bytes())));
+          .ifPresent(spool -> places.add(proxy.server() + " " + UnitFormat.bytes(spool.bytes())));
     return places.isEmpty() ? null : String.join(", ", places);
   }
 
-  private static Stream<Hops.AtArchive> copies(StatusReport.Volume volume) {
+  private static Stream<PipelineStatus.ArchiveStage> copies(StatusReport.Volume volume) {
     return Stream.concat(volume.hops().archives().stream(), volume.hops().replicas().stream());
   }
 
   /** The age and the source of each copy at another archive. */
-  private static String others(StatusReport.Volume volume) {
+  private static String replicasText(StatusReport.Volume volume) {
     List<String> others = new ArrayList<>();
-    for (Hops.AtArchive copy : copies(volume).toList()) {
+    for (PipelineStatus.ArchiveStage copy : copies(volume).toList()) {
       if (copy.server().equals(volume.primary())) continue;
       String age =
           copy.state() == StatusReport.State.UP
-              ? copy.ageSeconds().map(DurationText::text).orElse("no restorable point")
+              ? copy.ageSeconds().map(DurationFormatter::format).orElse("no restorable point")
               : "unknown";
       others.add(
           "%s %s, updated by %s".formatted(copy.server(), age, String.join(", ", copy.fedBy())));
@@ -326,13 +340,13 @@ public final class StatusCommand extends ShellCommand {
   }
 
   /** The age of the newest restorable point, or the reason why it is not known. */
-  public static String age(StatusReport.Volume volume) {
+  public static String ageText(StatusReport.Volume volume) {
     if (volume.hops().archive(volume.primary()).state() != StatusReport.State.UP)
       return "unknown"
-          + volume.unknownSince().map(since -> ", last seen " + Quantity.time(since)).orElse("");
+          + volume.unknownSince().map(since -> ", last seen " + UnitFormat.time(since)).orElse("");
     return volume
         .ageSeconds()
-        .map(seconds -> DurationText.text(seconds))
+        .map(seconds -> DurationFormatter.format(seconds))
         .orElse("no restorable point");
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.cli.temporal;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.OperatorFiles;
-import io.backstay.worker.TemporalAccess;
-import io.backstay.worker.TemporalCheck;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalValidator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -33,37 +33,37 @@ public final class CheckTemporalCommand extends ShellCommand {
       description = "HOST:PORT of the Temporal server. Default: the group's current server.")
   private Optional<String> address = Optional.empty();
 
-  @Mixin private TemporalPlaceOptions options = new TemporalPlaceOptions();
+  @Mixin private TemporalClusterOptions options = new TemporalClusterOptions();
 
-  record Checked(String address, String namespace, List<TemporalCheck.Finding> findings) {}
+  record Result(String address, String namespace, List<TemporalValidator.Finding> findings) {}
 
   @Override
   public Integer call() throws Exception {
-    Layout layout = shell.layout();
+    GroupLayout layout = shell.layout();
     GroupFile group = shell.group();
-    OperatorFiles member = OperatorFiles.ofMember(layout, group);
-    GroupFile.TemporalPlace place =
-        address.isPresent() ? options.place(address.get(), layout, group) : group.temporal();
-    TemporalAccess access =
+    OperatorCredentials member = OperatorCredentials.ofMember(layout, group);
+    GroupFile.TemporalEndpoint place =
+        address.isPresent() ? options.endpoint(address.get(), layout, group) : group.temporal();
+    TemporalClientConfig access =
         address.isPresent()
             ? options.access(place, member)
-            : member.temporal(layout, shell.localGroup().connection().located(group));
-    Checked checked =
-        new Checked(
+            : member.temporalAccess(layout, shell.localGroup().connection().resolveTemporal(group));
+    Result result =
+        new Result(
             place.address(),
             place.namespace(),
             shell.localGroup().checkTemporal(access, place.namespace()));
-    shell.output().object(checked, () -> text(checked.findings()));
-    boolean isGood = checked.findings().stream().allMatch(TemporalCheck.Finding::isGood);
-    return isGood ? 0 : Failure.EXIT_PARTIAL;
+    shell.output().printObject(result, () -> text(result.findings()));
+    boolean isGood = result.findings().stream().allMatch(TemporalValidator.Finding::isOk);
+    return isGood ? 0 : CommandError.EXIT_PARTIAL;
   }
 
-  private static String text(List<TemporalCheck.Finding> findings) {
+  private static String text(List<TemporalValidator.Finding> findings) {
     return findings.stream()
         .map(one ->
             "%s %-17s  %s%s"
                 .formatted(
-                    one.isGood() ? " " : "!",
+                    one.isOk() ? " " : "!",
                     one.part().name().toLowerCase(Locale.ROOT).replace('_', ' '),
                     one.found(),
                     one.next().map(next -> "%n    next: %s".formatted(next)).orElse("")))

@@ -3,24 +3,24 @@ package io.backstay.cli.temporal;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.NodeLists;
-import io.backstay.host.group.OperatorFiles;
-import io.backstay.host.supervisor.Group;
+import io.backstay.host.group.NodeListEditor;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.Command.Activate;
+import io.backstay.wire.Command.SetActiveHost;
 import io.backstay.wire.Membership;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
-import io.backstay.worker.TemporalAccess;
-import io.backstay.worker.TemporalCheck;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
+import io.backstay.worker.TemporalValidator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -48,7 +48,7 @@ import picocli.CommandLine.Parameters;
     })
 public final class MoveTemporalCommand extends ShellCommand {
 
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /** A new namespace takes a few seconds to propagate through a cluster. */
   private static final int READY_TRIES_MAX = 20;
@@ -56,43 +56,45 @@ public final class MoveTemporalCommand extends ShellCommand {
   @Parameters(paramLabel = "ADDRESS", description = "HOST:PORT of the cluster.")
   private String address;
 
-  @Mixin private TemporalPlaceOptions options = new TemporalPlaceOptions();
+  @Mixin private TemporalClusterOptions options = new TemporalClusterOptions();
 
   /**
    * @param elsewhere commands to run on other hosts
    */
-  record Moved(String address, String namespace, List<String> elsewhere) {}
+  record Result(String address, String namespace, List<String> elsewhere) {}
 
   @Override
   public Integer call() throws Exception {
-    Layout layout = shell.layout();
+    GroupLayout layout = shell.layout();
     GroupFile group = shell.group();
     if (options.isEncrypted() && group.temporal().payloadKey().isEmpty())
-      requireNoWorkersElsewhere(layout, group);
-    GroupFile.TemporalPlace place = options.place(address, layout, group);
-    byte[] authority = Files.readAllBytes(options.authority());
-    requireReady(place, group, OperatorFiles.ofMember(layout, group));
-    Group processes = shell.localGroup().processes();
-    if (group.isOfFirstHost()) activate(group, place);
-    if (!place.equals(group.temporal())) processes.useTemporal(place, authority, shell::note);
-    try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
-      processes.up(GroupOptions.DEFAULT, connection, shell::note);
-      Moved moved = new Moved(address, place.namespace(), elsewhere(connection, group, place));
-      shell.output().object(moved, () -> text(moved));
+      requireNoRemoteWorkers(layout, group);
+    GroupFile.TemporalEndpoint place = options.endpoint(address, layout, group);
+    byte[] authority = Files.readAllBytes(options.caFile());
+    requireReady(place, group, OperatorCredentials.ofMember(layout, group));
+    GroupController processes = shell.localGroup().controller();
+    if (group.isFirstHost()) activate(group, place);
+    if (!place.equals(group.temporal()))
+      processes.switchTemporal(place, authority, shell::printProgress);
+    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
+      processes.up(GroupOptions.DEFAULT, connection, shell::printProgress);
+      Result result =
+          new Result(address, place.namespace(), otherHostCommands(connection, group, place));
+      shell.output().printObject(result, () -> text(result));
     }
     return 0;
   }
 
   /** Workers on other hosts would lack the key, so they could not process encrypted runs. */
-  private void requireNoWorkersElsewhere(Layout layout, GroupFile group)
-      throws IOException, InterruptedException, RefusedException {
-    try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
+  private void requireNoRemoteWorkers(GroupLayout layout, GroupFile group)
+      throws IOException, InterruptedException, BackstayException {
+    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
       List<String> without =
-          workersElsewhere(connection, group).stream().map(ServerRecord::name).toList();
-      if (group.isOfFirstHost() && without.isEmpty()) return;
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.WRONG_STATE,
+          remoteWorkers(connection, group).stream().map(ServerRecord::name).toList();
+      if (group.isFirstHost() && without.isEmpty()) return;
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.WRONG_STATE,
                   "encryption can be enabled only if all workers are on the group's first host")
               .attempted("encrypt the workflow data stored at " + address)
               .found("workers on other hosts: " + String.join(", ", without))
@@ -104,42 +106,44 @@ public final class MoveTemporalCommand extends ShellCommand {
     }
   }
 
-  private static List<ServerRecord> workersElsewhere(GroupConnection connection, GroupFile group)
+  private static List<ServerRecord> remoteWorkers(GroupConnection connection, GroupFile group)
       throws IOException, InterruptedException {
     return connection.servers(group).catalog().servers(Role.WORKER).stream()
-        .filter(worker -> !group.has(worker.name()))
+        .filter(worker -> !group.hasServer(worker.name()))
         .toList();
   }
 
   /** Creates whatever is missing on the new Temporal server, and checks the result. */
-  private void requireReady(GroupFile.TemporalPlace place, GroupFile group, OperatorFiles member)
-      throws RefusedException, IOException, InterruptedException {
-    TemporalAccess access = options.access(place, member);
+  private void requireReady(
+      GroupFile.TemporalEndpoint place, GroupFile group, OperatorCredentials member)
+      throws BackstayException, IOException, InterruptedException {
+    TemporalClientConfig access = options.access(place, member);
     for (int tries = 1; ; tries++) {
-      Optional<TemporalCheck.Finding> bad =
+      Optional<TemporalValidator.Finding> bad =
           shell.localGroup().checkTemporal(access, place.namespace()).stream()
-              .filter(one -> !one.isGood())
+              .filter(one -> !one.isOk())
               .findFirst();
-      if (bad.isEmpty() && (tries > 1 || !group.isOfFirstHost())) return;
+      if (bad.isEmpty() && (tries > 1 || !group.isFirstHost())) return;
       boolean isHopeless =
-          bad.filter(one -> one.part() == TemporalCheck.Part.CONNECTION).isPresent()
-              || !group.isOfFirstHost()
+          bad.filter(one -> one.part() == TemporalValidator.CheckKind.CONNECTION).isPresent()
+              || !group.isFirstHost()
               || tries == READY_TRIES_MAX;
-      if (isHopeless) throw notReady(place, bad.orElseThrow());
-      if (tries > 1) shell.time().sleep(LOOK_EVERY);
-      try (Runs there = Runs.connect(access, place.namespace(), group.group(), shell.time())) {
-        there.arrive();
+      if (isHopeless) throw notReadyError(place, bad.orElseThrow());
+      if (tries > 1) shell.env().sleep(POLL_INTERVAL);
+      try (TemporalRunClient there =
+          TemporalRunClient.connect(access, place.namespace(), group.group(), shell.env())) {
+        there.prepareNamespace();
       } catch (UnreachableException e) {
         // The next check reports what is wrong.
       }
     }
   }
 
-  private static RefusedException notReady(
-      GroupFile.TemporalPlace place, TemporalCheck.Finding bad) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+  private static BackstayException notReadyError(
+      GroupFile.TemporalEndpoint place, TemporalValidator.Finding bad) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "the Temporal server does not meet this group's requirements")
             .attempted("use %s, namespace %s".formatted(place.address(), place.namespace()))
             .found(bad.found())
@@ -147,40 +151,40 @@ public final class MoveTemporalCommand extends ShellCommand {
   }
 
   /** Names the new server in the catalog, and then closes the old one if it is a cluster. */
-  private void activate(GroupFile group, GroupFile.TemporalPlace place)
-      throws IOException, RefusedException, InterruptedException {
-    try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
-      Servers servers = connection.servers(group);
-      Membership now = NodeLists.current(servers);
-      if (!now.active().flatMap(ActiveHost::external).equals(place.external()))
-        servers.tell(
-            Servers.CATALOG,
-            new Activate(
+  private void activate(GroupFile group, GroupFile.TemporalEndpoint place)
+      throws IOException, BackstayException, InterruptedException {
+    try (GroupConnection connection = new GroupConnection(shell.layout(), shell.env())) {
+      ServerRpc servers = connection.servers(group);
+      Membership now = NodeListEditor.readMembership(servers);
+      if (!now.active().flatMap(ActiveHost::external).equals(place.externalAddress()))
+        servers.send(
+            ServerRpc.CATALOG,
+            new SetActiveHost(
                 new ActiveHost(
                     now.activeNode().orElseThrow().name(),
                     now.generation() + 1,
-                    place.external())));
+                    place.externalAddress())));
       if (group
           .temporal()
-          .external()
-          .filter(former -> !place.external().equals(Optional.of(former)))
+          .externalAddress()
+          .filter(former -> !place.externalAddress().equals(Optional.of(former)))
           .isEmpty()) return;
       try {
-        connection.runs(group).leave(servers);
+        connection.runs(group).leaveNamespace(servers);
       } catch (UnreachableException e) {
-        shell.note(
+        shell.printProgress(
             "the former server does not answer. If it returns, delete its namespace %s; no worker uses it any more"
                 .formatted(group.temporal().namespace()));
       }
     }
   }
 
-  private List<String> elsewhere(
-      GroupConnection connection, GroupFile group, GroupFile.TemporalPlace place)
+  private List<String> otherHostCommands(
+      GroupConnection connection, GroupFile group, GroupFile.TemporalEndpoint place)
       throws IOException, InterruptedException {
-    if (!group.isOfFirstHost()) return List.of();
-    return workersElsewhere(connection, group).stream()
-        .map(ServerRecord::host)
+    if (!group.isFirstHost()) return List.of();
+    return remoteWorkers(connection, group).stream()
+        .map(ServerRecord::addressHost)
         .distinct()
         .map(host ->
             "ssh %s backstay temporal move %s --name %s --namespace %s --ca FILE%s"
@@ -193,12 +197,12 @@ public final class MoveTemporalCommand extends ShellCommand {
         .toList();
   }
 
-  private static String text(Moved moved) {
+  private static String text(Result result) {
     return "the group uses Temporal at %s, namespace %s%s"
         .formatted(
-            moved.address(),
-            moved.namespace(),
-            moved.elsewhere().stream()
+            result.address(),
+            result.namespace(),
+            result.elsewhere().stream()
                 .map(command -> "%nnext: %s".formatted(command))
                 .collect(Collectors.joining()));
   }

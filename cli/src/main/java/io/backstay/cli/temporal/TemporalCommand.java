@@ -2,12 +2,12 @@ package io.backstay.cli.temporal;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.OperatorFiles;
-import io.backstay.host.group.TemporalServer;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.host.group.TemporalServerSetup;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.worker.TemporalClientConfig;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,8 +45,8 @@ public final class TemporalCommand implements Callable<Integer> {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new TemporalCommand(shell))
         .setStopAtPositional(true)
-        .addSubcommand(new CheckTemporalCommand().in(shell))
-        .addSubcommand(new MoveTemporalCommand().in(shell));
+        .addSubcommand(new CheckTemporalCommand().withShell(shell))
+        .addSubcommand(new MoveTemporalCommand().withShell(shell));
   }
 
   @Override
@@ -55,20 +55,20 @@ public final class TemporalCommand implements Callable<Integer> {
       throw new IllegalArgumentException("specify a command for the Temporal CLI; see --help");
     GroupFile group = shell.group();
     List<String> line = new ArrayList<>();
-    line.add(TemporalServer.recordedBinary(shell.layout()).orElse("temporal"));
+    line.add(TemporalServerSetup.recordedBinary(shell.layout()).orElse("temporal"));
     line.addAll(arguments);
     ProcessBuilder program = new ProcessBuilder(line).inheritIO();
-    TemporalAccess access =
-        OperatorFiles.of(shell.layout())
-            .temporal(shell.layout(), shell.localGroup().connection().located(group));
+    TemporalClientConfig access =
+        OperatorCredentials.of(shell.layout())
+            .temporalAccess(shell.layout(), shell.localGroup().connection().resolveTemporal(group));
     program.environment().put("TEMPORAL_ADDRESS", access.address());
     program.environment().put("TEMPORAL_NAMESPACE", group.temporal().namespace());
-    program.environment().putAll(access.environment());
+    program.environment().putAll(access.cliEnvironment());
     try {
       return program.start().waitFor();
     } catch (IOException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "the Temporal CLI is not installed on this host")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "the Temporal CLI is not installed on this host")
               .attempted(String.join(" ", line))
               .found(String.valueOf(e.getMessage()))
               .next("install the Temporal CLI and add it to your PATH"));

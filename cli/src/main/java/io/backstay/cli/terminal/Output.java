@@ -1,7 +1,7 @@
 package io.backstay.cli.terminal;
 
 import com.fasterxml.jackson.core.JacksonException;
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.wire.Cbor;
 import java.io.PrintStream;
 import java.util.List;
@@ -27,27 +27,27 @@ public final class Output {
   }
 
   /** Prints a result that is a single object. */
-  public void object(Object value, Supplier<String> text) {
+  public void printObject(Object value, Supplier<String> text) {
     switch (format) {
       case TEXT -> print(text.get());
-      case JSON -> out.println(pretty(value));
-      case JSONL -> out.println(line(value));
+      case JSON -> out.println(prettyJson(value));
+      case JSONL -> out.println(compactJson(value));
     }
     out.flush();
   }
 
   /** Prints a list result. */
-  public void list(List<?> values, Supplier<String> text) {
+  public void printList(List<?> values, Supplier<String> text) {
     switch (format) {
       case TEXT -> print(text.get());
-      case JSON -> out.println(pretty(values));
-      case JSONL -> values.forEach(value -> out.println(line(value)));
+      case JSON -> out.println(prettyJson(values));
+      case JSONL -> values.forEach(value -> out.println(compactJson(value)));
     }
     out.flush();
   }
 
   /** Prints a list one page at a time, so that the list need not fit in memory. */
-  public final class Pages<T> {
+  public final class PagePrinter<T> {
     private final Function<List<T>, String> table;
     private String heading = "";
     private boolean empty = true;
@@ -56,12 +56,12 @@ public final class Output {
      * @param table formats a page. The first line is the heading, which is repeated only if it
      *     changes
      */
-    public Pages(Function<List<T>, String> table) {
+    public PagePrinter(Function<List<T>, String> table) {
       this.table = table;
     }
 
     /** Only the first page may be empty. */
-    public void add(List<T> page) {
+    public void printPage(List<T> page) {
       switch (format) {
         case TEXT -> {
           String[] text = table.apply(page).split("\\R", 2);
@@ -71,18 +71,18 @@ public final class Output {
         }
         case JSON -> {
           for (T value : page) {
-            out.print((empty ? "[ " : ", ") + pretty(value));
+            out.print((empty ? "[ " : ", ") + prettyJson(value));
             empty = false;
           }
         }
-        case JSONL -> page.forEach(value -> out.println(line(value)));
+        case JSONL -> page.forEach(value -> out.println(compactJson(value)));
       }
     }
 
     /**
      * @param note human-readable note printed after the table
      */
-    public void end(String note) {
+    public void finish(String note) {
       if (format == OutputFormat.JSON) out.println(empty ? "[ ]" : " ]");
       if (format == OutputFormat.TEXT) print(note);
       out.flush();
@@ -90,32 +90,36 @@ public final class Output {
   }
 
   private void print(String text) {
-    if (!text.isEmpty()) out.println(Printable.text(text));
+    if (!text.isEmpty()) out.println(TerminalEscaper.escapeText(text));
   }
 
   /** Prints a human-readable message to stderr. */
-  public void say(String message) {
-    err.println(format.forMachines() ? message : Printable.text(message));
+  public void printMessage(String message) {
+    err.println(format.isMachineReadable() ? message : TerminalEscaper.escapeText(message));
     err.flush();
   }
 
-  /** Prints the error but does not exit. The caller must return {@link Failure#exit}. */
-  public void error(Failure failure) {
-    say(format.forMachines() ? line(new Failure.Report(failure)) : text(failure));
+  /** Prints the error but does not exit. The caller must return {@link CommandError#exit}. */
+  public void printError(CommandError commandError) {
+    printMessage(
+        format.isMachineReadable()
+            ? compactJson(new CommandError.JsonEnvelope(commandError))
+            : formatFailure(commandError));
   }
 
-  public static String line(Object value) {
+  public static String compactJson(Object value) {
     try {
       // Unprintable characters can occur only inside strings, where these escapes are valid JSON.
-      return Printable.text(Cbor.json().writeValueAsString(value));
+      return TerminalEscaper.escapeText(Cbor.jsonMapper().writeValueAsString(value));
     } catch (JacksonException e) {
       throw new IllegalStateException("no JSON for a " + value.getClass().getSimpleName(), e);
     }
   }
 
-  private static String pretty(Object value) {
+  private static String prettyJson(Object value) {
     try {
-      return Printable.text(Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsString(value));
+      return TerminalEscaper.escapeText(
+          Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsString(value));
     } catch (JacksonException e) {
       throw new IllegalStateException("no JSON for a " + value.getClass().getSimpleName(), e);
     }
@@ -128,16 +132,21 @@ public final class Output {
    * Formats a failure in up to four lines: the error, what was attempted, what was found, and what
    * to do next. Uses one line if the message already says what to do.
    */
-  public static String text(Failure failure) {
-    String message = failure.message();
-    String next = failure.next();
-    StringBuilder lines = new StringBuilder("backstay: ").append(Quantity.times(message));
-    lines.append(" [").append(failure.code()).append(", exit ").append(failure.exit()).append(']');
+  public static String formatFailure(CommandError commandError) {
+    String message = commandError.message();
+    String next = commandError.next();
+    StringBuilder lines = new StringBuilder("backstay: ").append(UnitFormat.localizeTimes(message));
+    lines
+        .append(" [")
+        .append(commandError.code())
+        .append(", exit ")
+        .append(commandError.exit())
+        .append(']');
     if (!next.isEmpty() && message.endsWith(next)) return lines.toString();
     List<Map.Entry<String, String>> details =
         List.of(
-            Map.entry("  attempted: ", failure.attempted()),
-            Map.entry("  found:     ", Quantity.times(failure.found())),
+            Map.entry("  attempted: ", commandError.attempted()),
+            Map.entry("  found:     ", UnitFormat.localizeTimes(commandError.found())),
             Map.entry("  next:      ", next));
     for (Map.Entry<String, String> detail : details) {
       if (!detail.getValue().isEmpty()) {

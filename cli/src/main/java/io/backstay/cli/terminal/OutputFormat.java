@@ -9,7 +9,7 @@ public enum OutputFormat {
   /** One JSON value per line. For a list, each line has one item. */
   JSONL;
 
-  public boolean forMachines() {
+  public boolean isMachineReadable() {
     return this != TEXT;
   }
 }

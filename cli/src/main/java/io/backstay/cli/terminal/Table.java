@@ -15,10 +15,10 @@ public final class Table {
   }
 
   /** Null is shown as "-". */
-  public Table row(Object... cells) {
+  public Table addRow(Object... cells) {
     rows.add(
         Arrays.stream(cells)
-            .map(cell -> cell == null ? "-" : Printable.line(cell.toString()))
+            .map(cell -> cell == null ? "-" : TerminalEscaper.escapeLine(cell.toString()))
             .toList());
     return this;
   }

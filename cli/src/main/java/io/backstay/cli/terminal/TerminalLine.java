@@ -21,19 +21,19 @@ public final class TerminalLine {
 
   /** Put the most important text first, because a narrow terminal truncates the line. */
   public void draw(String text) {
-    out.print("\r" + DO_NOT_WRAP + Printable.line(text) + CLEAR_THE_REST + WRAP);
+    out.print("\r" + DO_NOT_WRAP + TerminalEscaper.escapeLine(text) + CLEAR_THE_REST + WRAP);
     out.flush();
     drawn = true;
   }
 
   /** Prints a complete message, which stays on the screen. */
-  void say(String text) {
-    out.println("\r" + Printable.line(text) + CLEAR_THE_REST);
+  void printMessage(String text) {
+    out.println("\r" + TerminalEscaper.escapeLine(text) + CLEAR_THE_REST);
     drawn = false;
   }
 
   /** Ends the line, so that it stays on the screen. */
-  public void end() {
+  public void finish() {
     if (drawn) out.println();
     drawn = false;
   }

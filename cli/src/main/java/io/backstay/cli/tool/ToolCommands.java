@@ -23,10 +23,10 @@ public final class ToolCommands {
 
   public static CommandLine of(Shell shell, Supplier<CommandLine> allCommands) {
     return new CommandLine(new ToolCommands())
-        .addSubcommand(new InspectCommand().in(shell))
-        .addSubcommand(new WlogToWdiffCommand().in(shell))
-        .addSubcommand(new MergeWdiffCommand().in(shell))
-        .addSubcommand(new ApplyWdiffCommand().in(shell))
+        .addSubcommand(new InspectCommand().withShell(shell))
+        .addSubcommand(new WlogToWdiffCommand().withShell(shell))
+        .addSubcommand(new MergeWdiffCommand().withShell(shell))
+        .addSubcommand(new ApplyWdiffCommand().withShell(shell))
         .addSubcommand(new CompletionCommand(shell, allCommands));
   }
 }

@@ -1,15 +1,15 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Sizes;
-import io.backstay.client.machine.MachineAddition;
-import io.backstay.client.schedule.Keep;
-import io.backstay.client.schedule.NewPolicy;
+import io.backstay.cli.terminal.SizeConverter;
+import io.backstay.client.machine.AddVmRequest;
+import io.backstay.client.schedule.PolicySpec;
+import io.backstay.client.schedule.RetentionShorthand;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.workflow.core.Span;
+import io.backstay.workflow.core.DurationParser;
 import java.nio.file.Path;
 import java.time.ZoneId;
 import java.util.List;
@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
     })
 final class AddVmCommand extends ShellCommand {
 
-  @Mixin private VmCommands.Which which;
+  @Mixin private VmCommands.SelectionOptions selection;
 
   @Option(
       names = "--disk",
@@ -68,16 +68,16 @@ final class AddVmCommand extends ShellCommand {
   @Option(
       names = "--scratch-limit",
       paramLabel = "SIZE",
-      converter = Sizes.class,
+      converter = SizeConverter.class,
       description =
           "The most scratch space for one backup. Default: what the file system can spare.")
   private Long scratchBytesMax;
 
   @ArgGroup(exclusive = false)
-  private Policy policy;
+  private PolicyOptions policy;
 
   /** The options that add a policy. */
-  static final class Policy {
+  static final class PolicyOptions {
     @Option(
         names = "--schedule",
         required = true,
@@ -100,50 +100,61 @@ final class AddVmCommand extends ShellCommand {
         description = "Archives that receive a copy of each point.")
     private List<String> copies = List.of();
 
-    NewPolicy named(String name, String volumes) {
+    PolicySpec toPolicy(String name, String volumes) {
       Optional<RetentionPolicy> kept =
-          Optional.ofNullable(keep).map(text -> Keep.parse(text, ZoneId.systemDefault()));
-      return new NewPolicy(
-          name, volumes, Span.parse(interval), kept, copies, Optional.empty(), Optional.empty());
+          Optional.ofNullable(keep)
+              .map(text -> RetentionShorthand.parse(text, ZoneId.systemDefault()));
+      return new PolicySpec(
+          name,
+          volumes,
+          DurationParser.parse(interval),
+          kept,
+          copies,
+          Optional.empty(),
+          Optional.empty());
     }
   }
 
   @Override
   public Integer call() throws Exception {
     var addition =
-        new MachineAddition(
-            which.vm(),
-            which.on(),
+        new AddVmRequest(
+            selection.vm(),
+            selection.hostFilter(),
             only,
             excluded,
             archives,
             Optional.ofNullable(scratch).map(path -> path.toAbsolutePath().normalize().toString()),
             Optional.ofNullable(scratchBytesMax),
-            Optional.ofNullable(policy).map(given -> given::named));
-    MachineAddition.Added added =
+            Optional.ofNullable(policy).map(given -> given::toPolicy));
+    AddVmRequest.Result result =
         shell
             .client()
-            .machines()
+            .vms()
             .add(
                 addition,
                 new RunPrinter(shell),
-                warning -> shell.output().say("warning: " + warning));
+                warning -> shell.output().printMessage("warning: " + warning));
     String with =
-        added.accessories().isEmpty()
+        result.stateFiles().isEmpty()
             ? ""
-            : " (with %s)".formatted(String.join(", ", added.accessories()));
+            : " (with %s)".formatted(String.join(", ", result.stateFiles()));
     String next =
         policy == null
-            ? "to back up now: backstay backup hash '%s'".formatted(added.selection())
+            ? "to back up now: backstay backup hash '%s'".formatted(result.selection())
             : "backed up every " + policy.interval;
     print(
-        added,
+        result,
         _ ->
-            added.vms().isEmpty()
+            result.vms().isEmpty()
                 ? "no virtual machines yet; new ones will be added"
                 : "%s: %s%s; %s"
-                    .formatted(Names.some(added.vms()), Names.some(added.volumes()), with, next));
-    if (policy == null || policy.keep == null) RetentionText.tell(shell, added.volumes());
+                    .formatted(
+                        Names.summarize(result.vms()),
+                        Names.summarize(result.volumes()),
+                        with,
+                        next));
+    if (policy == null || policy.keep == null) RetentionPrinter.print(shell, result.volumes());
     return 0;
   }
 }

@@ -1,16 +1,16 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.LocalTime;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.machine.MachineRestore;
-import io.backstay.model.MachinePreview;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.cli.terminal.LocalTimeFormat;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.machine.RestoreVmRequest;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VmRestorePreview;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -126,14 +126,14 @@ final class RestoreVmCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     var request =
-        new MachineRestore(
+        new RestoreVmRequest(
             name,
             Optional.ofNullable(newName),
             inPlace,
             Optional.ofNullable(host),
             Optional.ofNullable(lost),
             Optional.ofNullable(at)
-                .map(text -> LocalTime.ofThisMachine().read(text, shell.time().now())),
+                .map(text -> LocalTimeFormat.systemDefault().parse(text, shell.env().now())),
             Optional.ofNullable(archive),
             Optional.ofNullable(directory)
                 .map(path -> path.toAbsolutePath().normalize().toString()),
@@ -141,14 +141,14 @@ final class RestoreVmCommand extends ShellCommand {
             without,
             Optional.ofNullable(format),
             devices);
-    MachineRestore.Prepared prepared = shell.client().machines().previewRestore(request);
+    RestoreVmRequest.PreparedRestore prepared = shell.client().vms().previewRestore(request);
     if (dryRun.isSet()) {
-      MachinePreview preview =
+      VmRestorePreview preview =
           prepared
               .preview()
               .orElseThrow(() ->
-                  new RefusedException(
-                      RefusalCode.ALREADY_RUNNING, "this restore is already running"));
+                  new BackstayException(
+                      ErrorCode.ALREADY_RUNNING, "this restore is already running"));
       print(preview, _ -> text(prepared, preview));
       return 0;
     }
@@ -158,51 +158,54 @@ final class RestoreVmCommand extends ShellCommand {
     return run(prepared.input(), detach.stay());
   }
 
-  private static String text(MachineRestore.Prepared prepared, MachinePreview preview) {
+  private static String text(RestoreVmRequest.PreparedRestore prepared, VmRestorePreview preview) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "would restore %s on %s to %s"
-            .formatted(preview.vm(), prepared.host(), Quantity.time(preview.time())));
-    for (MachinePreview.Disk disk : preview.disks())
+            .formatted(preview.vm(), prepared.host(), UnitFormat.time(preview.time())));
+    for (VmRestorePreview.Disk disk : preview.disks())
       lines.add(
           "  %s: %s from %s to %s"
               .formatted(
                   disk.target(),
-                  Quantity.bytes(disk.sizeBytes()),
+                  UnitFormat.bytes(disk.sizeBytes()),
                   disk.copies().getFirst().archive(),
                   disk.path()));
-    preview.warnings().forEach(warning -> lines.add("warning: " + Quantity.times(warning)));
+    preview
+        .warnings()
+        .forEach(warning -> lines.add("warning: " + UnitFormat.localizeTimes(warning)));
     lines.addAll(questions(prepared));
     return String.join("\n", lines);
   }
 
   /** What the operator has not asked for, and must agree to. */
-  private static List<String> questions(MachineRestore.Prepared prepared) {
+  private static List<String> questions(RestoreVmRequest.PreparedRestore prepared) {
     List<String> lines = new ArrayList<>();
     prepared
-        .whyCopy()
-        .ifPresent(
-            why -> lines.add("the restored VM will be a copy with its network links down: " + why));
+        .copyReason()
+        .ifPresent(reason ->
+            lines.add("the restored VM will be a copy with its network links down: " + reason));
     prepared
         .replaces()
         .ifPresent(other ->
             lines.add(
                 "an earlier restore on %s is given up. That host does not respond; make sure that it is off"
                     .formatted(other)));
-    for (String resource : prepared.preview().map(MachinePreview::hostResources).orElse(List.of()))
+    for (String resource :
+        prepared.preview().map(VmRestorePreview::hostResources).orElse(List.of()))
       lines.add("the VM will get access to this on %s: %s".formatted(prepared.host(), resource));
     return lines;
   }
 
-  private void confirm(List<String> questions) throws RefusedException, IOException {
+  private void confirm(List<String> questions) throws BackstayException, IOException {
     if (questions.isEmpty()) return;
-    if (!yes && !shell.answers())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.GRANT_REQUIRED, "the restore needs your confirmation")
+    if (!yes && !shell.isInteractive())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.GRANT_REQUIRED, "the restore needs your confirmation")
               .attempted("restore " + name)
               .found(String.join(System.lineSeparator(), questions))
               .next("add --yes to confirm"));
-    questions.forEach(shell.output()::say);
-    if (!yes) Confirmation.type(shell, "Type 'yes' to continue: ", "yes");
+    questions.forEach(shell.output()::printMessage);
+    if (!yes) ConfirmationPrompt.requireTypedName(shell, "Type 'yes' to continue: ", "yes");
   }
 }

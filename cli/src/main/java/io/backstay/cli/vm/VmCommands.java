@@ -2,10 +2,10 @@ package io.backstay.cli.vm;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.machine.MachineClient;
-import io.backstay.model.MachineFacts;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.machine.VmClient;
+import io.backstay.model.VmInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -31,14 +31,14 @@ public final class VmCommands {
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new VmCommands())
-        .addSubcommand(new ListMachines().in(shell))
-        .addSubcommand(new AddVmCommand().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new RestoreVmCommand().in(shell));
+        .addSubcommand(new ListVms().withShell(shell))
+        .addSubcommand(new AddVmCommand().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new RestoreVmCommand().withShell(shell));
   }
 
   /** Selects one VM, or all. */
-  static final class Which {
+  static final class SelectionOptions {
     @Parameters(
         arity = "0..1",
         paramLabel = "VM",
@@ -63,7 +63,7 @@ public final class VmCommands {
       return Optional.ofNullable(name);
     }
 
-    Optional<String> on() {
+    Optional<String> hostFilter() {
       return Optional.ofNullable(host);
     }
   }
@@ -73,7 +73,7 @@ public final class VmCommands {
       description =
           "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
       footer = {"  backstay vm list", "  backstay vm list --host h2 -o json"})
-  static final class ListMachines extends ShellCommand {
+  static final class ListVms extends ShellCommand {
 
     @Option(names = "--host", paramLabel = "HOST", description = "Only the VMs of this host.")
     private String host;
@@ -81,46 +81,46 @@ public final class VmCommands {
     @Override
     public Integer call() throws Exception {
       return print(
-          shell.client().machines().list(Optional.ofNullable(host)),
-          ListMachines::text,
+          shell.client().vms().list(Optional.ofNullable(host)),
+          ListVms::text,
           "list the virtual machines");
     }
 
-    private static String text(List<MachineClient.Listed> machines) {
-      if (machines.isEmpty()) return MachineClient.NONE;
+    private static String text(List<VmClient.VmSummary> vms) {
+      if (vms.isEmpty()) return VmClient.NONE;
       Table table = new Table("vm", "host", "state", "disk", "size", "volume", "newest restorable");
       List<String> notes = new ArrayList<>();
-      for (MachineClient.Listed machine : machines) {
-        String state = machine.state().name().toLowerCase(Locale.ROOT);
-        if (machine.disks().isEmpty())
-          table.row(machine.name(), machine.host(), state, null, null, null, null);
-        for (MachineClient.ListedDisk disk : machine.disks()) {
-          table.row(
-              machine.name(),
-              machine.host(),
+      for (VmClient.VmSummary vm : vms) {
+        String state = vm.state().name().toLowerCase(Locale.ROOT);
+        if (vm.disks().isEmpty()) table.addRow(vm.name(), vm.host(), state, null, null, null, null);
+        for (VmClient.DiskSummary disk : vm.disks()) {
+          table.addRow(
+              vm.name(),
+              vm.host(),
               state,
               disk.target(),
-              disk.sizeBytes().map(Quantity::bytes).orElse(null),
+              disk.sizeBytes().map(UnitFormat::bytes).orElse(null),
               disk.excluded() ? "(excluded)" : disk.volume().orElse(null),
-              disk.newestRestorable().map(point -> Quantity.time(point.time())).orElse(null));
+              disk.newestRestorable().map(point -> UnitFormat.time(point.time())).orElse(null));
           if (!disk.excluded()) disk.problem().ifPresent(problem -> notes.add("! " + problem));
         }
-        for (MachineFacts.Omission omission : machine.omissions())
-          notes.add("! %s of %s: %s".formatted(omission.part(), machine.name(), omission.words()));
-        machine
-            .drill()
+        for (VmInfo.OmittedDevice omittedDevice : vm.omissions())
+          notes.add(
+              "! %s of %s: %s"
+                  .formatted(omittedDevice.part(), vm.name(), omittedDevice.description()));
+        vm.drill()
             .ifPresent(drill ->
                 notes.add(
                     "last drill of %s, %s: %s"
-                        .formatted(machine.name(), Quantity.time(drill.time()), text(drill))));
+                        .formatted(vm.name(), UnitFormat.time(drill.time()), text(drill))));
       }
       notes.addFirst(table.toString());
       return String.join("\n", notes);
     }
 
-    private static String text(MachineFacts.Rehearsal drill) {
+    private static String text(VmInfo.RehearsalResult drill) {
       return switch (drill.outcome()) {
-            case BOOTED -> "booted in " + Quantity.seconds(drill.seconds());
+            case BOOTED -> "booted in " + UnitFormat.seconds(drill.seconds());
             case UNCONFIRMED -> "started, not confirmed";
             case FAILED -> "did not boot";
           }
@@ -135,12 +135,12 @@ public final class VmCommands {
       footer = {"  backstay vm remove scratch-vm", "  backstay vm remove --all --host h2"})
   static final class Remove extends ShellCommand {
 
-    @Mixin private Which which;
+    @Mixin private SelectionOptions selectionOptions;
 
     @Override
     public Integer call() throws Exception {
       print(
-          shell.client().machines().exclude(which.vm(), which.on()),
+          shell.client().vms().exclude(selectionOptions.vm(), selectionOptions.hostFilter()),
           done ->
               done.vm()
                   .map("%s is no longer backed up on %%s; its points are kept"::formatted)

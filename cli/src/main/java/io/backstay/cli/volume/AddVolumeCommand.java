@@ -1,28 +1,28 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.ResultTexts;
-import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.ResultFormatter;
+import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
-import io.backstay.cli.terminal.Sizes;
-import io.backstay.client.connection.Failure;
+import io.backstay.cli.terminal.SizeConverter;
+import io.backstay.client.connection.CommandError;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.host.attach.Attachment;
-import io.backstay.host.attach.LocalAttachments;
+import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupFile;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Names;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.workflow.backup.FullBackupWorkflow;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -69,7 +69,7 @@ public final class AddVolumeCommand extends ShellCommand {
   @Option(
       names = {"--device", "--data"},
       paramLabel = "[NODE:]PATH",
-      converter = ServerPath.class,
+      converter = ServerPathConverter.class,
       description =
           "The file or block device that holds the data: a path on this host, or NODE:/path"
               + " on another host. For a logged volume, the device must be as large as the volume.")
@@ -87,21 +87,21 @@ public final class AddVolumeCommand extends ShellCommand {
   @Option(
       names = "--size",
       paramLabel = "SIZE",
-      converter = Sizes.class,
+      converter = SizeConverter.class,
       description = "Size of a new logged volume, such as 10G. Backstay creates its data file.")
   private Long sizeBytes;
 
   @Option(
       names = "--log",
       paramLabel = "PATH",
-      converter = ServerPath.class,
+      converter = ServerPathConverter.class,
       description = "Log device of a logged volume. Default: Backstay creates a log file.")
   private String log;
 
   @Option(
       names = "--log-size",
       paramLabel = "SIZE",
-      converter = Sizes.class,
+      converter = SizeConverter.class,
       description =
           "Size of the log file. Default: an eighth of the volume, but at least 512M and at"
               + " most 8G. The minimum does not apply to volumes under 64M.")
@@ -110,7 +110,7 @@ public final class AddVolumeCommand extends ShellCommand {
   @Option(
       names = "--tail-size",
       paramLabel = "SIZE",
-      converter = Sizes.class,
+      converter = SizeConverter.class,
       description =
           "Memory for buffering a logged volume's most recent writes. Default: 64M, or less"
               + " for volumes under 512M.")
@@ -123,7 +123,7 @@ public final class AddVolumeCommand extends ShellCommand {
           "What happens when the log is full because no archive is receiving it. overflow"
               + " (default): the oldest log entries are discarded, and the archive needs a new"
               + " backup. block: writes wait.")
-  private OnLogFull onLogFull;
+  private LogFullPolicy onLogFull;
 
   @Option(
       names = "--server",
@@ -174,7 +174,7 @@ public final class AddVolumeCommand extends ShellCommand {
       description =
           "Where the log must be stored before the storage server can discard it: proxy"
               + " (default) or archive. With 'archive', no data is lost if a proxy's disk fails.")
-  private ReleaseOn releaseOn;
+  private LogReleasePolicy releasePolicy;
 
   @Option(
       names = "--compression",
@@ -222,7 +222,8 @@ public final class AddVolumeCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     VolumeKind wanted = kind();
-    List<NewVolume> volumes = NewVolume.of(names, Optional.ofNullable(device), devices);
+    List<VolumeArgument> volumes =
+        VolumeArgument.parseAll(names, Optional.ofNullable(device), devices);
     if (log != null && volumes.size() > 1)
       throw new IllegalArgumentException(
           "--log cannot be used with several volumes: each" + " volume needs its own log");
@@ -236,58 +237,60 @@ public final class AddVolumeCommand extends ShellCommand {
     if (isSeveral) exit = addAll(inputs);
     else if (attach) exit = addAndAttach(group, inputs.getFirst());
     else exit = run(inputs.getFirst());
-    RetentionText.tell(shell, volumes.stream().map(NewVolume::name).toList());
+    RetentionPrinter.print(shell, volumes.stream().map(VolumeArgument::name).toList());
     return exit;
   }
 
   /** The result of {@code volume add --attach}. */
-  record AddedAndAttached(
+  record AddAndAttachResult(
       AddVolumeWorkflow.Result added,
-      AttachVolumeCommand.Attached attached,
+      AttachVolumeCommand.Result attached,
       FullBackupWorkflow.Result backup) {}
 
   private int addAndAttach(GroupFile group, AddVolumeWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     String volume = input.volume();
-    shell.attachments().of(volume, expectedStorage(group, input)).requireAttachable();
+    shell.attachments().forVolume(volume, expectedStorage(group, input)).requireAttachable();
     RunPrinter printer = new RunPrinter(shell);
     RunClient runs = shell.client().runs();
     AddVolumeWorkflow.Result added = printer.follow(runs.start(input)).result();
-    tell(ResultTexts.text(added));
-    AttachVolumeCommand.Attached attached =
+    printIfText(ResultFormatter.text(added));
+    AttachVolumeCommand.Result result =
         AttachVolumeCommand.attach(shell, Attachment.withoutMount(volume));
-    tell(AttachVolumeCommand.text(attached));
+    printIfText(AttachVolumeCommand.text(result));
     FullBackupWorkflow.Result backup =
         printer.follow(runs.start(new FullBackupWorkflow.Input(volume, null, null))).result();
-    print(new AddedAndAttached(added, attached, backup), _ -> ResultTexts.of(backup).orElseThrow());
+    print(
+        new AddAndAttachResult(added, result, backup),
+        _ -> ResultFormatter.format(backup).orElseThrow());
     return 0;
   }
 
-  private void tell(String line) {
-    if (!shell.output().format().forMachines()) print(line, Function.identity());
+  private void printIfText(String line) {
+    if (!shell.output().format().isMachineReadable()) print(line, Function.identity());
   }
 
   /**
    * The storage server that the volume will get, or another one on the same host.
    *
-   * @throws RefusedException if that host is not this one
+   * @throws BackstayException if that host is not this one
    */
   private static String expectedStorage(GroupFile group, AddVolumeWorkflow.Input input)
-      throws RefusedException {
+      throws BackstayException {
     if (input.storage() != null) return input.storage();
     boolean isLocal =
         Optional.ofNullable(input.device())
-            .flatMap(path -> Place.parse("device", path).node())
+            .flatMap(path -> HostPath.parse("device", path).host())
             .stream()
-            .allMatch(group.node()::equals);
+            .allMatch(group.host()::equals);
     List<ServerRecord> local = group.servers(Role.STORAGE);
     if (isLocal && !local.isEmpty()) return local.getFirst().name();
-    throw LocalAttachments.wrongHost("the volume would be on another host");
+    throw AttachmentRegistry.wrongHostError("the volume would be on another host");
   }
 
-  private AddVolumeWorkflow.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {
+  private AddVolumeWorkflow.Input input(GroupFile group, VolumeKind wanted, VolumeArgument volume) {
     Optional<String> path =
-        volume.device().map(device -> storage == null ? group.place(device) : device);
+        volume.device().map(device -> storage == null ? group.qualifyPath(device) : device);
     String server = storage;
     if (server == null && path.isEmpty() && group.hosts().isPresent())
       server =
@@ -305,7 +308,7 @@ public final class AddVolumeCommand extends ShellCommand {
         onLogFull,
         archives,
         proxies,
-        releaseOn,
+        releasePolicy,
         compression == null ? null : Compression.parse(compression),
         rateLimit,
         diffRateLimit,
@@ -316,30 +319,33 @@ public final class AddVolumeCommand extends ShellCommand {
 
   /** Prints each volume as soon as it is added, and returns the exit code (rule G9). */
   private int addAll(List<AddVolumeWorkflow.Input> inputs)
-      throws RefusedException, IOException, InterruptedException {
-    boolean isText = !shell.output().format().forMachines();
-    VolumeClient.Added result =
+      throws BackstayException, IOException, InterruptedException {
+    boolean isText = !shell.output().format().isMachineReadable();
+    VolumeClient.AddResult result =
         shell
             .client()
             .volumes()
             .addAll(
                 inputs,
                 added -> {
-                  if (isText) print(added, ResultTexts::text);
+                  if (isText) print(added, ResultFormatter::text);
                 });
-    List<VolumeClient.Failed> failed = result.failed();
+    List<VolumeClient.AddFailure> failed = result.failed();
     if (isText)
-      failed.forEach(one -> shell.output().say(one.volume() + ": " + Output.text(one.error())));
+      failed.forEach(one ->
+          shell.output().printMessage(one.volume() + ": " + Output.formatFailure(one.error())));
     print(result, AddVolumeCommand::text);
     if (failed.isEmpty()) return 0;
-    return failed.size() < inputs.size() ? Failure.EXIT_PARTIAL : failed.getFirst().error().exit();
+    return failed.size() < inputs.size()
+        ? CommandError.EXIT_PARTIAL
+        : failed.getFirst().error().exit();
   }
 
-  private static String text(VolumeClient.Added result) {
-    List<String> failed = result.failed().stream().map(VolumeClient.Failed::volume).toList();
+  private static String text(VolumeClient.AddResult result) {
+    List<String> failed = result.failed().stream().map(VolumeClient.AddFailure::volume).toList();
     return "added: "
         + result.added().size()
         + (result.existing().isEmpty() ? "" : ", already there: " + result.existing().size())
-        + (failed.isEmpty() ? "" : ", failed: " + Names.some(failed));
+        + (failed.isEmpty() ? "" : ", failed: " + Names.summarize(failed));
   }
 }

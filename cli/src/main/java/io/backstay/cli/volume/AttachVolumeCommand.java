@@ -5,7 +5,7 @@ import io.backstay.cli.command.VolumeCommand;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.host.attach.Attachment;
 import io.backstay.host.attach.LocalAttachment;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.wire.AttachmentStatus;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ final class AttachVolumeCommand extends VolumeCommand {
   /**
    * @param startsAtBoot whether the host attaches the volume at boot; if not, 'backstay up' does
    */
-  record Attached(String volume, AttachmentStatus attachment, boolean startsAtBoot) {}
+  record Result(String volume, AttachmentStatus attachment, boolean startsAtBoot) {}
 
   @Override
   public Integer call() throws Exception {
@@ -54,29 +54,29 @@ final class AttachVolumeCommand extends VolumeCommand {
     return 0;
   }
 
-  static Attached attach(Shell shell, Attachment wanted)
-      throws RefusedException, IOException, InterruptedException {
+  static Result attach(Shell shell, Attachment wanted)
+      throws BackstayException, IOException, InterruptedException {
     String volume = wanted.volume();
     VolumeClient volumes = shell.client().volumes();
-    LocalAttachment local = shell.attachments().of(volumes.record(volume));
-    local.attach(wanted, volumes.serving(volume, null)::attach);
+    LocalAttachment local = shell.attachments().forVolume(volumes.record(volume));
+    local.attach(wanted, volumes.servedVolume(volume, null)::attach);
     AttachmentStatus status =
         volumes
-            .serving(volume, null)
+            .servedVolume(volume, null)
             .attachment()
             .orElseThrow(() -> new IOException(volume + " was detached in the meantime"));
     if (status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)))
-      shell.note(
+      shell.printProgress(
           "the kernel's NBD driver is not available here, so this device uses FUSE, which is slower");
-    return new Attached(volume, status, local.startsAtBoot());
+    return new Result(volume, status, local.startsAtBoot());
   }
 
-  static String text(Attached attached) {
+  static String text(Result result) {
     return "%s: attached as %s%s, now and %s"
         .formatted(
-            attached.volume,
-            attached.attachment.path(),
-            attached.attachment.mountPoint().map(" and mounted at "::concat).orElse(""),
-            attached.startsAtBoot ? "at every boot" : "whenever the group starts");
+            result.volume,
+            result.attachment.path(),
+            result.attachment.mountPoint().map(" and mounted at "::concat).orElse(""),
+            result.startsAtBoot ? "at every boot" : "whenever the group starts");
   }
 }

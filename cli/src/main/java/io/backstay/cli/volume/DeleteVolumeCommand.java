@@ -1,15 +1,15 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Confirmation;
-import io.backstay.cli.command.DryRun;
+import io.backstay.cli.command.ConfirmationPrompt;
+import io.backstay.cli.command.DryRunFormatter;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
-import io.backstay.client.connection.DryRunObstacles;
-import io.backstay.client.volume.ClearEffect;
+import io.backstay.client.connection.PreconditionErrors;
+import io.backstay.client.volume.ClearPreview;
 import io.backstay.model.Names;
 import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.util.ArrayList;
@@ -49,27 +49,28 @@ public final class DeleteVolumeCommand extends VolumeCommand {
   public Integer call() throws Exception {
     var input = new ClearVolumeWorkflow.Input(volume, deleteData, null);
     GroupClient client = shell.client();
-    ClearEffect effect = client.volumes().previewClear(input);
+    ClearPreview effect = client.volumes().previewClear(input);
     if (dryRun.isSet()) {
       print(effect, DeleteVolumeCommand::text);
       return 0;
     }
-    DryRunObstacles.requireNone(effect.obstacles());
+    PreconditionErrors.requireNone(effect.obstacles());
     client.runs().requireAvailable();
-    shell.output().say(text(effect));
+    shell.output().printMessage(text(effect));
     String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
-    if (!yes.isSet()) new Confirmation(shell).ask(volume, what);
+    if (!yes.isSet()) new ConfirmationPrompt(shell).confirm(volume, what);
     String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
     print(
         new RunPrinter(shell).follow(client.runs().start(input)),
-        run -> ResultTexts.text(run.result(), aboutData) + unwritten(effect, run.result()));
+        run ->
+            ResultFormatter.text(run.result(), aboutData) + neverWrittenNote(effect, run.result()));
     return 0;
   }
 
-  private static String text(ClearEffect effect) {
+  private static String text(ClearPreview effect) {
     List<String> lines = new ArrayList<>();
     lines.add("deleting %s:".formatted(effect.volume()));
-    for (ClearEffect.Points points : effect.points())
+    for (ClearPreview.PointCount points : effect.points())
       lines.add(
           "  points at %s: %s"
               .formatted(
@@ -79,23 +80,23 @@ public final class DeleteVolumeCommand extends VolumeCommand {
                       .map(count -> count == 0 ? "none" : count + " DELETED")
                       .orElse(
                           "all DELETED; the archive does not answer, so the count is unknown")));
-    lines.add("  data at %s: %s".formatted(effect.storage(), fate(effect)));
+    lines.add("  data at %s: %s".formatted(effect.storage(), disposition(effect)));
     boolean isEmpty = effect.points().stream().allMatch(at -> at.count().equals(Optional.of(0)));
-    if (!isEmpty && !Names.isSetAside(effect.volume()))
+    if (!isEmpty && !Names.isQuarantined(effect.volume()))
       lines.add(
           "  to undo within 7 days, unless the disk is full: backstay volume undelete "
               + effect.volume());
-    lines.addAll(DryRun.lines(effect.obstacles()));
+    lines.addAll(DryRunFormatter.formatObstacles(effect.obstacles()));
     return String.join("\n", lines);
   }
 
-  private static String unwritten(ClearEffect effect, ClearVolumeWorkflow.Result result) {
-    return effect.data() == ClearEffect.Fate.RENAMED && result.data() == null
+  private static String neverWrittenNote(ClearPreview effect, ClearVolumeWorkflow.Result result) {
+    return effect.data() == ClearPreview.DataDisposition.RENAMED && result.data() == null
         ? "; the volume was never written to, so no data remains"
         : "";
   }
 
-  private static String fate(ClearEffect effect) {
+  private static String disposition(ClearPreview effect) {
     return switch (effect.data()) {
       case KEPT -> "stays in " + effect.path();
       case RENAMED ->

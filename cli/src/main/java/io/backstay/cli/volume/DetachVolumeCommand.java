@@ -1,10 +1,10 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.OwnMount;
+import io.backstay.cli.command.UnmountCheck;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.attach.LocalAttachment;
-import io.backstay.host.attach.LocalAttachments;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -25,36 +25,38 @@ final class DetachVolumeCommand extends VolumeCommand {
           "Detach even if the device is in use or the storage server is down. Its users get I/O errors, and lose whatever they have not written yet. A storage server that is frozen and blocks this is killed.")
   private boolean force;
 
-  record Detached(String volume, boolean wasAttached) {}
+  record Result(String volume, boolean wasAttached) {}
 
   @Override
   public Integer call() throws Exception {
     Optional<LocalAttachment> attachment = shell.attachments().find(volume);
     if (attachment.isPresent()) detach(attachment.get());
-    else if (!shell.localGroup().isStopped(shell.localGroup().read())) requireLocalVolume();
+    else if (!shell.localGroup().isStopped(shell.localGroup().readGroupFile()))
+      requireLocalVolume();
     print(
-        new Detached(volume, attachment.isPresent()),
-        detached -> volume + (detached.wasAttached ? ": detached" : ": not attached on this host"));
+        new Result(volume, attachment.isPresent()),
+        result -> volume + (result.wasAttached ? ": detached" : ": not attached on this host"));
     return 0;
   }
 
   /** A mistyped name, or the wrong host, must not look like a volume that is already detached. */
-  private void requireLocalVolume() throws RefusedException, IOException, InterruptedException {
+  private void requireLocalVolume() throws BackstayException, IOException, InterruptedException {
     String storage = shell.client().volumes().record(volume).storage();
-    if (!shell.group().has(storage))
-      throw LocalAttachments.wrongHost(storage + " is on another host");
+    if (!shell.group().hasServer(storage))
+      throw AttachmentRegistry.wrongHostError(storage + " is on another host");
   }
 
   private void detach(LocalAttachment attachment)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     if (!force) {
-      if (attachment.ownMount().isPresent()) OwnMount.requireResponsive(shell, volume);
+      if (attachment.managedMountPoint().isPresent()) UnmountCheck.requireResponsive(shell, volume);
       attachment.release();
     }
     attachment.detach(storage -> {
       if (!force) return;
-      shell.note(storage + " is frozen and blocks the device; killing it, so that it is restarted");
-      shell.localGroup().processes().kill(storage);
+      shell.printProgress(
+          storage + " is frozen and blocks the device; killing it, so that it is restarted");
+      shell.localGroup().controller().kill(storage);
     });
   }
 }

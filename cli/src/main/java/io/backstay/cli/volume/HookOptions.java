@@ -1,13 +1,13 @@
 package io.backstay.cli.volume;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.device.Tools;
-import io.backstay.hook.Hooks;
-import io.backstay.hook.Hooks.Hook;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.device.ProgramRunner;
+import io.backstay.hook.HookRegistry;
+import io.backstay.hook.HookRegistry.Hook;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -37,11 +37,11 @@ final class HookOptions {
 
   /** Changes the specified hooks, and returns the new setting. */
   Hook apply(Shell shell, String volume)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     if (removes && (before != null || after != null))
       throw new IllegalArgumentException("--remove-hooks cannot be combined with other options");
-    ProtectionRecord record = shell.client().volumes().record(volume);
-    Hooks hooks = hooks(shell, record);
+    VolumeRecord record = shell.client().volumes().record(volume);
+    HookRegistry hooks = hooks(shell, record);
     Hook base = removes ? none(record) : find(hooks, record);
     Hook changed =
         new Hook(
@@ -54,29 +54,30 @@ final class HookOptions {
   }
 
   static Hook current(Shell shell, String volume)
-      throws IOException, RefusedException, InterruptedException {
-    ProtectionRecord record = shell.client().volumes().record(volume);
+      throws IOException, BackstayException, InterruptedException {
+    VolumeRecord record = shell.client().volumes().record(volume);
     return find(hooks(shell, record), record);
   }
 
-  private static Hook find(Hooks hooks, ProtectionRecord record) throws IOException {
+  private static Hook find(HookRegistry hooks, VolumeRecord record) throws IOException {
     return hooks.all().stream()
         .filter(hook -> hook.volume().equals(record.volume()))
         .findFirst()
         .orElse(none(record));
   }
 
-  private static Hook none(ProtectionRecord record) {
+  private static Hook none(VolumeRecord record) {
     return new Hook(record.volume(), record.device(), "", "");
   }
 
-  private static Hooks hooks(Shell shell, ProtectionRecord record)
-      throws IOException, RefusedException {
-    Path config = shell.layout().config(record.storage());
+  private static HookRegistry hooks(Shell shell, VolumeRecord record)
+      throws IOException, BackstayException {
+    Path config = shell.layout().configFile(record.storage());
     if (Files.exists(config))
-      return Hooks.of(new Tools(shell.path()), Path.of(ServerConfig.read(config).directory()));
-    throw new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "the volume's storage server is not on this host")
+      return HookRegistry.of(
+          new ProgramRunner(shell.searchPath()), Path.of(ServerConfig.read(config).directory()));
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.UNSUPPORTED, "the volume's storage server is not on this host")
             .attempted("access the backup hooks of " + record.volume())
             .found(record.storage() + " is on another host")
             .next("run this command on that host"));

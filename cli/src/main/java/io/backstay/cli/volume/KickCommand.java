@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
 import io.backstay.cli.command.VolumeCommand;
-import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.volume.VolumeClient;
 import picocli.CommandLine.Command;
 
@@ -16,9 +16,9 @@ public final class KickCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    VolumeClient.Kicked kicked = shell.client().volumes().kick(volume);
+    VolumeClient.KickResult kicked = shell.client().volumes().kick(volume);
     print(kicked, _ -> "%s: kicked %s".formatted(volume, String.join(", ", kicked.servers())));
-    return MissingAnswers.end(
+    return PartialResultWarning.report(
         shell.output(), kicked.notDone(), "retry the failed transfers of " + volume);
   }
 }

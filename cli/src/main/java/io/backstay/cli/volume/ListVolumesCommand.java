@@ -2,12 +2,12 @@ package io.backstay.cli.volume;
 
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.status.StatusCommand;
-import io.backstay.cli.terminal.MissingAnswers;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.cli.terminal.Table;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.Role;
-import io.backstay.wire.Recoverable;
+import io.backstay.wire.TrashEntry;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -29,38 +29,39 @@ final class ListVolumesCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    StatusReport report = shell.client().status().withVolumes();
+    StatusReport report = shell.client().status().reportWithVolumes();
     if (deleted) {
-      shell.output().list(report.deleted(), () -> table(report.deleted()));
+      shell.output().printList(report.deleted(), () -> table(report.deleted()));
       return 0;
     }
-    shell.output().list(report.volumes(), () -> StatusCommand.volumes(report));
-    return MissingAnswers.end(shell.output(), silent(report), "list the volumes");
+    shell.output().printList(report.volumes(), () -> StatusCommand.volumes(report));
+    return PartialResultWarning.report(
+        shell.output(), unreachableServers(report), "list the volumes");
   }
 
   /** The unreachable servers, except workers, which know nothing about volumes. */
-  private static Map<String, String> silent(StatusReport report) {
-    Map<String, String> reasons = report.serversNotUp();
+  private static Map<String, String> unreachableServers(StatusReport report) {
+    Map<String, String> reasons = report.unreachableServers();
     report.servers().stream()
         .filter(server -> server.role() == Role.WORKER)
         .forEach(worker -> reasons.remove(worker.name()));
     return reasons;
   }
 
-  private static String table(List<Recoverable> deleted) {
+  private static String table(List<TrashEntry> deleted) {
     if (deleted.isEmpty()) return "nothing was deleted in the last 7 days";
     Table table =
         new Table("volume", "point", "archive", "deleted", "until", "name now", "time", "stored");
-    for (Recoverable one : deleted)
-      table.row(
+    for (TrashEntry one : deleted)
+      table.addRow(
           one.volume(),
           one.gid().map(Object::toString).orElse("all"),
           one.archive(),
-          Quantity.time(one.deleted()),
-          Quantity.time(one.until()),
+          UnitFormat.time(one.deleted()),
+          UnitFormat.time(one.until()),
           one.gid().isPresent() ? null : one.copy(),
-          one.newestPoint().map(Quantity::time).orElse(null),
-          one.storedBytes().map(Quantity::bytes).orElse(null));
+          one.newestPoint().map(UnitFormat::time).orElse(null),
+          one.storedBytes().map(UnitFormat::bytes).orElse(null));
     return table.toString();
   }
 }

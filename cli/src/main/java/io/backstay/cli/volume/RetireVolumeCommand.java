@@ -1,14 +1,14 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
-import io.backstay.client.connection.DryRunObstacles;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.PreconditionErrors;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.workflow.volume.ClearVolumePlan;
 import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import java.io.IOException;
@@ -31,20 +31,20 @@ final class RetireVolumeCommand extends VolumeCommand {
     var input = new ClearVolumeWorkflow.Input(volume, null, true);
     GroupClient client = shell.client();
     ClearVolumePlan.requireRetirable(client.volumes().record(volume));
-    DryRunObstacles.requireNone(client.volumes().previewClear(input).obstacles());
+    PreconditionErrors.requireNone(client.volumes().previewClear(input).obstacles());
     client.runs().requireAvailable();
     if (!yes.isSet()) confirm();
     print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
     return 0;
   }
 
-  private void confirm() throws RefusedException, IOException {
-    new Confirmation(shell)
-        .ask(
+  private void confirm() throws BackstayException, IOException {
+    new ConfirmationPrompt(shell)
+        .confirm(
             volume,
             "This ends the backups of %s for good.".formatted(volume),
-            Refusal.of(
-                RefusalCode.GRANT_REQUIRED,
+            ErrorInfo.of(
+                ErrorCode.GRANT_REQUIRED,
                 "not confirmed: this would end the backups of " + volume));
   }
 

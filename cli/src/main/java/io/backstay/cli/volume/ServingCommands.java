@@ -1,12 +1,12 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.volume.Serving;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.volume.ServedVolumeClient;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.util.List;
 import picocli.CommandLine;
@@ -25,25 +25,26 @@ abstract sealed class ServingCommands extends VolumeCommand {
 
   static void addTo(CommandLine line, Shell shell) {
     for (ServingCommands command : List.of(new Stop(), new Start(), new Reset(), new Accept()))
-      line.addSubcommand(command.in(shell));
+      line.addSubcommand(command.withShell(shell));
   }
 
   /** Makes the change. Asks for confirmation first if anything would be lost. */
-  abstract Serving.Served change(Serving serving)
-      throws RefusedException, IOException, InterruptedException;
+  abstract ServedVolumeClient.ServingState change(ServedVolumeClient serving)
+      throws BackstayException, IOException, InterruptedException;
 
   @Override
   public Integer call() throws Exception {
-    Serving.Served served = change(shell.client().volumes().serving(volume, storage));
-    return print(served, ServingCommands::text).trouble().isPresent() ? Failure.EXIT_FAILED : 0;
+    ServedVolumeClient.ServingState served =
+        change(shell.client().volumes().servedVolume(volume, storage));
+    return print(served, ServingCommands::text).error().isPresent() ? CommandError.EXIT_FAILED : 0;
   }
 
-  private static String text(Serving.Served served) {
+  private static String text(ServedVolumeClient.ServingState served) {
     return "%s: %s%s"
         .formatted(
             served.volume(),
             served.nbdUri().map(uri -> "served at " + uri).orElse("not served"),
-            served.trouble().map(trouble -> ", trouble: " + trouble).orElse(""));
+            served.error().map(error -> ", trouble: " + error).orElse(""));
   }
 
   @Command(
@@ -60,9 +61,10 @@ abstract sealed class ServingCommands extends VolumeCommand {
     private boolean yes;
 
     @Override
-    Serving.Served change(Serving serving)
-        throws RefusedException, IOException, InterruptedException {
-      if (!yes) new Confirmation(shell).disconnect(serving.clients(), "stop " + volume);
+    ServedVolumeClient.ServingState change(ServedVolumeClient serving)
+        throws BackstayException, IOException, InterruptedException {
+      if (!yes)
+        new ConfirmationPrompt(shell).confirmDisconnect(serving.clients(), "stop " + volume);
       return serving.stop();
     }
   }
@@ -74,8 +76,8 @@ abstract sealed class ServingCommands extends VolumeCommand {
   static final class Start extends ServingCommands {
 
     @Override
-    Serving.Served change(Serving serving)
-        throws RefusedException, IOException, InterruptedException {
+    ServedVolumeClient.ServingState change(ServedVolumeClient serving)
+        throws BackstayException, IOException, InterruptedException {
       return serving.start();
     }
   }
@@ -91,14 +93,14 @@ abstract sealed class ServingCommands extends VolumeCommand {
     @Mixin private YesOption yes;
 
     @Override
-    Serving.Served change(Serving serving)
-        throws RefusedException, IOException, InterruptedException {
+    ServedVolumeClient.ServingState change(ServedVolumeClient serving)
+        throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
-        new Confirmation(shell)
-            .ask(
+        new ConfirmationPrompt(shell)
+            .confirm(
                 volume,
                 "the log entries of %s that have not reached any archive".formatted(volume));
-      return serving.reset();
+      return serving.resetLog();
     }
   }
 
@@ -113,11 +115,11 @@ abstract sealed class ServingCommands extends VolumeCommand {
     @Mixin private YesOption yes;
 
     @Override
-    Serving.Served change(Serving serving)
-        throws RefusedException, IOException, InterruptedException {
+    ServedVolumeClient.ServingState change(ServedVolumeClient serving)
+        throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
-        new Confirmation(shell)
-            .ask(
+        new ConfirmationPrompt(shell)
+            .confirm(
                 volume,
                 "the newest writes to %s, even if they could still be recovered".formatted(volume));
       return serving.acceptLoss();

@@ -1,10 +1,10 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.model.Compression;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.ReleaseOn;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -50,7 +50,7 @@ public final class SetVolumeCommand extends VolumeCommand {
       description =
           "Where the log must be stored before the storage server can discard it: proxy or"
               + " archive.")
-  private ReleaseOn releaseOn;
+  private LogReleasePolicy releasePolicy;
 
   @Option(
       names = "--compression",
@@ -85,12 +85,12 @@ public final class SetVolumeCommand extends VolumeCommand {
       description =
           "What happens when the log is full. overflow: the oldest log entries are discarded."
               + " block: writes wait.")
-  private OnLogFull onLogFull;
+  private LogFullPolicy onLogFull;
 
   @Option(
       names = "--device",
       paramLabel = "PATH",
-      converter = ServerPath.class,
+      converter = ServerPathConverter.class,
       description =
           "New path of the volume's data. For a plain volume, this can be another device,"
               + " even on another host: HOST:/PATH. Cannot be combined with other options.")
@@ -124,7 +124,7 @@ public final class SetVolumeCommand extends VolumeCommand {
         new SetVolumeWorkflow.Input(
             volume,
             proxies,
-            releaseOn,
+            releasePolicy,
             compression == null ? null : Compression.parse(compression),
             rateLimit,
             diffRateLimit,

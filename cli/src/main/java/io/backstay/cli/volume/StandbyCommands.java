@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
@@ -24,9 +24,9 @@ public final class StandbyCommands {
 
   static CommandLine of(Shell shell) {
     return new CommandLine(new StandbyCommands())
-        .addSubcommand(new Add().in(shell))
-        .addSubcommand(new Remove().in(shell))
-        .addSubcommand(new Promote().in(shell));
+        .addSubcommand(new Add().withShell(shell))
+        .addSubcommand(new Remove().withShell(shell))
+        .addSubcommand(new Promote().withShell(shell));
   }
 
   private abstract static class Change extends VolumeCommand {
@@ -58,7 +58,7 @@ public final class StandbyCommands {
     @Option(
         names = "--device",
         paramLabel = "PATH",
-        converter = ServerPath.class,
+        converter = ServerPathConverter.class,
         description =
             "File or block device for the data, on the second storage server's host. Default:"
                 + " Backstay creates a file.")

@@ -24,6 +24,6 @@ public final class UndeleteVolumeCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     return new RunPrinter(shell)
-        .print(shell.client().volumes().undelete(volume), RunPrinter.Stay.FOLLOW);
+        .print(shell.client().volumes().undelete(volume), RunPrinter.WaitMode.FOLLOW);
   }
 }

@@ -1,18 +1,18 @@
 package io.backstay.cli.volume;
 
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.NbdAddress;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.nbd.NbdClient;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.ClientFiles;
+import io.backstay.pki.NbdClientTlsFiles;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
@@ -73,11 +73,11 @@ final class VolumeCertificateCommand extends ShellCommand {
   /**
    * @param nbdUri empty if the volume's storage listens on Unix sockets only
    */
-  record Usable(String volume, Optional<String> nbdUri) {}
+  record VolumeAccess(String volume, Optional<String> nbdUri) {}
 
-  record Made(
+  record Result(
       String client,
-      List<Usable> volumes,
+      List<VolumeAccess> volumes,
       String caFile,
       String certificateFile,
       String keyFile,
@@ -85,45 +85,45 @@ final class VolumeCertificateCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    Names.require("client", client);
+    Names.requireValid("client", client);
     if (days < 1 || days > DAYS_MAX) {
       throw new IllegalArgumentException(
           "--days %d: a certificate can be valid for 1 to %d days".formatted(days, DAYS_MAX));
     }
     GroupFile group = shell.group();
-    ClientFiles files = new ClientFiles(directory.toAbsolutePath().normalize());
-    List<Usable> usable = new ArrayList<>();
-    Map<String, Long> born = new HashMap<>();
+    NbdClientTlsFiles files = new NbdClientTlsFiles(directory.toAbsolutePath().normalize());
+    List<VolumeAccess> usable = new ArrayList<>();
+    Map<String, Long> createdVersion = new HashMap<>();
 
     for (String volume : volumes) {
-      ProtectionRecord record = served(volume);
-      usable.add(new Usable(volume, uri(record, files)));
-      born.put(volume, record.born().orElse(0L));
+      VolumeRecord record = requireServedVolume(volume);
+      usable.add(new VolumeAccess(volume, uri(record, files)));
+      createdVersion.put(volume, record.createdVersion().orElse(0L));
     }
-    Made made = made(files, usable, issue(group, born, files));
-    shell.output().object(made, () -> text(made, files));
+    Result result = toResult(files, usable, issue(group, createdVersion, files));
+    shell.output().printObject(result, () -> text(result, files));
     return 0;
   }
 
-  private ProtectionRecord served(String volume)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = shell.client().volumes().record(volume);
+  private VolumeRecord requireServedVolume(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = shell.client().volumes().record(volume);
     if (record.kind() == VolumeKind.LOGGED) return record;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NEEDS_LOG, "Backstay does not serve plain volumes")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NEEDS_LOG, "Backstay does not serve plain volumes")
             .attempted("grant an NBD client access to " + volume));
   }
 
-  private Instant issue(GroupFile group, Map<String, Long> born, ClientFiles files)
-      throws IOException, RefusedException {
+  private Instant issue(GroupFile group, Map<String, Long> createdVersion, NbdClientTlsFiles files)
+      throws IOException, BackstayException {
     try {
-      return CertificateAuthority.open(shell.layout().authority(), group.group(), shell.time())
-          .issueClient(client, born, Period.ofDays(days), files)
+      return CertificateAuthority.open(shell.layout().caDirectory(), group.group(), shell.env())
+          .issueClient(client, createdVersion, Period.ofDays(days), files)
           .getNotAfter()
           .toInstant();
     } catch (FileAlreadyExistsException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_EMPTY, "the directory contains other files")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory contains other files")
               .attempted("write a certificate for %s to %s".formatted(client, files.directory()))
               .found("%s: %s".formatted(e.getFile(), e.getReason()))
               .next("choose a separate directory for this client"));
@@ -133,17 +133,17 @@ final class VolumeCertificateCommand extends ShellCommand {
   /**
    * Asks the storage server for the export name, which contains the volume's current content id.
    */
-  private Optional<String> uri(ProtectionRecord record, ClientFiles files)
-      throws RefusedException, IOException, InterruptedException {
+  private Optional<String> uri(VolumeRecord record, NbdClientTlsFiles files)
+      throws BackstayException, IOException, InterruptedException {
     Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());
     if (address.isEmpty()) return Optional.empty();
-    Optional<String> served = shell.client().volumes().serving(record.volume(), null).nbdUri();
+    Optional<String> served = shell.client().volumes().servedVolume(record.volume(), null).nbdUri();
     String export = served.map(NbdClient::exportName).orElse(record.volume());
     return Optional.of(address.get().uri(export, files.directory()));
   }
 
-  private Made made(ClientFiles files, List<Usable> usable, Instant validUntil) {
-    return new Made(
+  private Result toResult(NbdClientTlsFiles files, List<VolumeAccess> usable, Instant validUntil) {
+    return new Result(
         client,
         usable,
         files.ca().toString(),
@@ -152,16 +152,16 @@ final class VolumeCertificateCommand extends ShellCommand {
         validUntil);
   }
 
-  private static String text(Made made, ClientFiles files) {
+  private static String text(Result result, NbdClientTlsFiles files) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "%s can access %s until %s, using the files in %s:"
             .formatted(
-                made.client,
-                String.join(", ", made.volumes.stream().map(Usable::volume).toList()),
-                Quantity.time(made.validUntil),
+                result.client,
+                String.join(", ", result.volumes.stream().map(VolumeAccess::volume).toList()),
+                UnitFormat.time(result.validUntil),
                 files.directory()));
-    for (Usable one : made.volumes) {
+    for (VolumeAccess one : result.volumes) {
       lines.add(
           one.nbdUri
               .map(uri -> "  nbdinfo '" + uri + "'")

@@ -3,15 +3,15 @@ package io.backstay.cli.volume;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.point.PointCommands;
-import io.backstay.cli.status.HopsText;
+import io.backstay.cli.status.PipelineFormatter;
 import io.backstay.cli.status.StatusCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Sizes;
-import io.backstay.client.status.ServerDisk;
+import io.backstay.cli.terminal.SizeConverter;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusReport;
-import io.backstay.client.volume.Serving;
+import io.backstay.client.volume.ServedVolumeClient;
 import io.backstay.client.volume.VolumeClient;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.nbd.NbdClient;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.workflow.volume.VolumeSettings;
@@ -35,19 +35,19 @@ public final class VolumeCommands {
   public static CommandLine of(Shell shell) {
     CommandLine line =
         new CommandLine(new VolumeCommands())
-            .addSubcommand(new AddVolumeCommand().in(shell))
-            .addSubcommand(new AttachVolumeCommand().in(shell))
-            .addSubcommand(new DetachVolumeCommand().in(shell))
-            .addSubcommand(new ListVolumesCommand().in(shell))
-            .addSubcommand(new Show().in(shell))
-            .addSubcommand(new SetVolumeCommand().in(shell))
-            .addSubcommand(new Resize().in(shell))
-            .addSubcommand(new AdoptVolumeCommand().in(shell))
-            .addSubcommand(new RetireVolumeCommand().in(shell))
-            .addSubcommand(new DeleteVolumeCommand().in(shell))
-            .addSubcommand(new UndeleteVolumeCommand().in(shell))
+            .addSubcommand(new AddVolumeCommand().withShell(shell))
+            .addSubcommand(new AttachVolumeCommand().withShell(shell))
+            .addSubcommand(new DetachVolumeCommand().withShell(shell))
+            .addSubcommand(new ListVolumesCommand().withShell(shell))
+            .addSubcommand(new Show().withShell(shell))
+            .addSubcommand(new SetVolumeCommand().withShell(shell))
+            .addSubcommand(new Resize().withShell(shell))
+            .addSubcommand(new AdoptVolumeCommand().withShell(shell))
+            .addSubcommand(new RetireVolumeCommand().withShell(shell))
+            .addSubcommand(new DeleteVolumeCommand().withShell(shell))
+            .addSubcommand(new UndeleteVolumeCommand().withShell(shell))
             .addSubcommand(StandbyCommands.of(shell))
-            .addSubcommand(new VolumeCertificateCommand().in(shell));
+            .addSubcommand(new VolumeCertificateCommand().withShell(shell));
     ServingCommands.addTo(line, shell);
     return line;
   }
@@ -67,25 +67,26 @@ public final class VolumeCommands {
     @Override
     public Integer call() throws Exception {
       if (hooks) print(HookOptions.current(shell, volume), HookOptions::text);
-      else print(shell.client().volumes().show(volume), Show::text);
+      else print(shell.client().volumes().describe(volume), Show::text);
       return 0;
     }
 
-    public static String text(VolumeClient.Shown shown) {
-      StatusReport.Volume volume = shown.volume();
+    public static String text(VolumeClient.VolumeDetails volumeDetails) {
+      StatusReport.Volume volume = volumeDetails.volume();
       List<String> lines = new ArrayList<>();
       lines.add(
           "%s: %s, %s, %s"
               .formatted(
                   volume.name(),
-                  volume.kind().word(),
-                  Quantity.bytes(volume.sizeBytes()),
-                  StatusReport.stateWords(volume.state(), volume.nbdUri().isPresent())));
-      lines.add("  protected: " + volume.protection().words());
-      lines.add("  age:      " + StatusCommand.age(volume));
+                  volume.kind().externalName(),
+                  UnitFormat.bytes(volume.sizeBytes()),
+                  StatusReport.describeState(volume.state(), volume.nbdUri().isPresent())));
+      lines.add("  protected: " + volume.protection().description());
+      lines.add("  age:      " + StatusCommand.ageText(volume));
       volume
           .proven()
-          .ifPresent(time -> lines.add("  proven:   matched the source at " + Quantity.time(time)));
+          .ifPresent(
+              time -> lines.add("  proven:   matched the source at " + UnitFormat.time(time)));
       String use = volume.state().equals(StatusReport.RETIRED) ? "released" : "read";
       lines.add("  device:   %s, %s by %s".formatted(volume.device(), use, volume.storage()));
       volume.attachment().ifPresent(device -> lines.add("  attached: " + text(device)));
@@ -95,17 +96,17 @@ public final class VolumeCommands {
       if (!volume.clients().isEmpty())
         lines.add("  clients:  " + String.join(", ", volume.clients()));
       for (StatusReport.Standby standby : volume.standbys())
-        lines.add("  standby:  " + standby.words());
-      lines.add("  log:      " + volume.log().map(LogText::text).orElse("none"));
-      shown.settings().ifPresent(settings -> lines.add("  settings: " + text(settings)));
-      HopsText.lines(volume.hops()).forEach(line -> lines.add("  " + line));
-      for (ServerDisk disk : shown.disks()) lines.add("  disk:     " + disk.text());
-      for (String trouble : volume.trouble()) lines.add("! " + Quantity.times(trouble));
+        lines.add("  standby:  " + standby.description());
+      lines.add("  log:      " + volume.log().map(LogStatusFormatter::format).orElse("none"));
+      volumeDetails.settings().ifPresent(settings -> lines.add("  settings: " + text(settings)));
+      PipelineFormatter.lines(volume.hops()).forEach(line -> lines.add("  " + line));
+      for (ServerDiskUsage disk : volumeDetails.disks()) lines.add("  disk:     " + disk.text());
+      for (String error : volume.errors()) lines.add("! " + UnitFormat.localizeTimes(error));
       return String.join("\n", lines)
           + "\n\n"
-          + shown
+          + volumeDetails
               .points()
-              .map(points -> PointCommands.table(points) + others(shown, points.size()))
+              .map(points -> PointCommands.table(points) + others(volumeDetails, points.size()))
               .orElse("no points: " + volume.primary() + " cannot be reached");
     }
 
@@ -132,18 +133,18 @@ public final class VolumeCommands {
     }
 
     private static String text(VolumeSettings settings) {
-      return settings.words().entrySet().stream()
+      return settings.displayValues().entrySet().stream()
           .map(one -> one.getKey() + " " + one.getValue())
           .collect(Collectors.joining("; "));
     }
 
-    private static String others(VolumeClient.Shown shown, int told) {
-      return shown
+    private static String others(VolumeClient.VolumeDetails volumeDetails, int notified) {
+      return volumeDetails
           .pointCount()
-          .filter(count -> count > told)
+          .filter(count -> count > notified)
           .map(count ->
               "%nthe newest %d of %d points; to see all: backstay point list %s"
-                  .formatted(told, count, shown.volume().name()))
+                  .formatted(notified, count, volumeDetails.volume().name()))
           .orElse("");
     }
   }
@@ -159,7 +160,7 @@ public final class VolumeCommands {
         names = "--size",
         required = true,
         paramLabel = "SIZE",
-        converter = Sizes.class,
+        converter = SizeConverter.class,
         description = "New size, such as 20G; a multiple of 4096 bytes.")
     private Long sizeBytes;
 
@@ -172,20 +173,20 @@ public final class VolumeCommands {
     }
 
     private void explain() throws InterruptedException {
-      Serving serving;
+      ServedVolumeClient serving;
       try {
-        serving = shell.client().volumes().serving(volume, null);
-      } catch (RefusedException | IOException e) {
+        serving = shell.client().volumes().servedVolume(volume, null);
+      } catch (BackstayException | IOException e) {
         return; // It is a plain volume, or its server has just stopped. The resize has succeeded.
       }
       serving
           .attachment()
           .ifPresent(device ->
-              shell.note(
+              shell.printProgress(
                   "now enlarge the file system on %s, with resize2fs or xfs_growfs"
                       .formatted(device.path())));
       if (!serving.nbdClients().isEmpty())
-        shell.note(
+        shell.printProgress(
             "these clients see the new size only after they reconnect: "
                 + String.join(", ", serving.nbdClients()));
     }

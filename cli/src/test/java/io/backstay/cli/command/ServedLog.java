@@ -8,8 +8,8 @@ import java.util.Optional;
 public final class ServedLog {
   private ServedLog() {}
 
-  public static Reply.LogFacts with(String... clients) {
-    return new Reply.LogFacts(
+  public static Reply.LogInfo with(String... clients) {
+    return new Reply.LogInfo(
         "nbd+unix:///v",
         0,
         0,

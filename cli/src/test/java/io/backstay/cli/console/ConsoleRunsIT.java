@@ -5,37 +5,37 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.activity.MemoryServers;
 import io.backstay.authority.Signer;
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.client.console.ConsoleRuns;
-import io.backstay.client.console.RunStarter;
+import io.backstay.client.console.ConsoleRequestHandler;
+import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
 import io.backstay.gateway.Gateways;
 import io.backstay.gateway.Gateways.Got;
-import io.backstay.model.GivenCommand;
-import io.backstay.model.Pass.Right;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.AccessToken.Right;
+import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.RunAction;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.ScheduleRecord.Recurrence;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
-import io.backstay.seam.Devices;
-import io.backstay.seam.OtherTime;
+import io.backstay.model.SignedContent;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.seam.Time;
 import io.backstay.twin.Schema;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.RunKey;
-import io.backstay.worker.Runs;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunInput;
@@ -67,14 +67,14 @@ import org.junit.jupiter.api.io.TempDir;
 class ConsoleRunsIT {
   private static final String SECRET = "c2lnbmVkLWJ5LWFuLW9wZXJhdG9y";
 
-  private final MemoryServers servers = new MemoryServers(Time.system());
-  private final Map<String, ConsoleRuns> workers = new ConcurrentHashMap<>();
-  private final List<GivenCommand> log = new CopyOnWriteArrayList<>();
+  private final MemoryServers servers = new MemoryServers(Env.system());
+  private final Map<String, ConsoleRequestHandler> workers = new ConcurrentHashMap<>();
+  private final List<AuditEntry> log = new CopyOnWriteArrayList<>();
   private final AtomicInteger temporalUses = new AtomicInteger();
   private final TestServicesStarter services = new TestServicesStarter(true, 0);
   private volatile boolean isTemporalDown;
   private Server temporal;
-  private Runs runs;
+  private TemporalRunClient runs;
   private Gateways group;
 
   @BeforeEach
@@ -83,12 +83,15 @@ class ConsoleRunsIT {
     GRPCServerHelper.registerServicesAndHealthChecks(services.getServices(), builder);
     temporal = builder.build().start();
     runs =
-        Runs.connect(
-            TemporalAccess.open("127.0.0.1:" + temporal.getPort()), "default", "g", Time.system());
+        TemporalRunClient.connect(
+            TemporalClientConfig.unauthenticated("127.0.0.1:" + temporal.getPort()),
+            "default",
+            "g",
+            Env.system());
     group = new Gateways(directory);
     group.others = Optional.of(new Others());
     for (String name : List.of("w0", "w1")) {
-      group.tell(
+      group.send(
           "c0", new Command.WriteServer(new ServerRecord(name, Role.WORKER, "h1", "h1:3", ""), 0));
       workers.put(name, worker());
     }
@@ -104,18 +107,19 @@ class ConsoleRunsIT {
     services.close();
   }
 
-  private ConsoleRuns worker() {
-    Connection connection = new OfWorker();
-    return new ConsoleRuns(
+  private ConsoleRequestHandler worker() {
+    ClientConnection connection = new OfWorker();
+    return new ConsoleRequestHandler(
         connection,
-        new RunStarter(connection, group.authority(), "h1", log::add),
+        new ConsoleRunStarter(connection, group.authority(), "h1", log::add),
         Optional.of(new TemporalLinks("http://127.0.0.1:233", "default")));
   }
 
-  private ConsoleClient.Token token(String volumes, Right... rights) throws Exception {
+  private ConsoleClient.IssuedToken token(String volumes, Right... rights) throws Exception {
     return group
         .console()
-        .token(new ConsoleClient.NewPass("bob", Set.of(rights), volumes, Optional.empty()));
+        .issueToken(
+            new ConsoleClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty()));
   }
 
   private Got get(String volumes, String path) throws Exception {
@@ -140,41 +144,41 @@ class ConsoleRunsIT {
   }
 
   /** Bypasses the gateway's own checks, as a stolen gateway would. */
-  private void assertWorkerRefuses(Signed pass, String message) {
+  private void assertWorkerRefuses(SignedContent pass, String message) {
     assertThatThrownBy(() ->
             workers
                 .get("w0")
-                .answer(new Command.StartRun(pass, "vol0", RunAction.BACKUP, Optional.empty())))
+                .handle(new Command.StartRun(pass, "vol0", RunAction.BACKUP, Optional.empty())))
         .isInstanceOfSatisfying(
-            RefusedException.class,
+            BackstayException.class,
             e -> {
-              assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_AUTHORISED);
-              assertThat(e.refusal().message()).contains(message);
+              assertThat(e.error().code()).isEqualTo(ErrorCode.NOT_AUTHORISED);
+              assertThat(e.error().message()).contains(message);
             });
   }
 
-  private Signed signed(ConsoleClient.Token token) {
-    return group.signer().sign(Cbor.write(token.pass()));
+  private SignedContent signed(ConsoleClient.IssuedToken token) {
+    return group.signer().sign(Cbor.write(token.claims()));
   }
 
   @Test
   void theWorkerItselfChecksThePass() throws Exception {
-    ConsoleClient.Token good = token("vol0", Right.RUN, Right.SEE);
-    Signed narrow = signed(token("payroll", Right.RUN));
+    ConsoleClient.IssuedToken good = token("vol0", Right.RUN, Right.SEE);
+    SignedContent narrow = signed(token("payroll", Right.RUN));
 
     assertWorkerRefuses(
-        new Signed(signed(good).content(), narrow.signature(), narrow.certificate()), "");
-    assertWorkerRefuses(group.signer("c1", Role.CATALOG).sign(Cbor.write(good.pass())), "");
+        new SignedContent(signed(good).content(), narrow.signature(), narrow.certificate()), "");
+    assertWorkerRefuses(group.signer("c1", Role.CATALOG).sign(Cbor.write(good.claims())), "");
     assertWorkerRefuses(narrow, "does not cover this volume");
     assertWorkerRefuses(
         signed(token("*", Right.SEE, Right.FILES)), "does not include the right 'run'");
     group.later = Duration.ofHours(13);
     assertWorkerRefuses(signed(good), "'run' has expired");
     group.later = Duration.ZERO;
-    group.tell("c0", new Command.RevokePasses(Optional.of(good.pass().id())));
+    group.send("c0", new Command.RevokeTokens(Optional.of(good.claims().id())));
     assertWorkerRefuses(signed(good), "revoked");
 
-    assertThat(runs.list(Optional.empty(), Runs.Which.ALL, 10)).isEmpty();
+    assertThat(runs.list(Optional.empty(), TemporalRunClient.ListFilter.ALL, 10)).isEmpty();
     assertThat(log).isEmpty();
   }
 
@@ -224,7 +228,7 @@ class ConsoleRunsIT {
   void aBackupOfOneDiskCoversItsMachineAndNeedsAPassForAllDisks() throws Exception {
     for (String volume : List.of("web-vda", "web-vdb")) {
       servers.protect(volume, 1);
-      var source = new SourceIdentity(Devices.DISK_OF_VM + "web:" + volume, "");
+      var source = new SourceIdentity(DeviceProvider.DISK_OF_VM + "web:" + volume, "");
       servers.protect(
           servers.recordAt("c0", volume).orElseThrow().withSource("vm:web/" + volume, source));
     }
@@ -249,7 +253,7 @@ class ConsoleRunsIT {
 
     assertThat(started.json().path("target").asText())
         .matches("h2:/restores/vol0-gid0-\\d{8}T\\d{6}Z.temporary.img");
-    assertThat(runs.open("console/vol0/restore").orElseThrow().input().orElseThrow())
+    assertThat(runs.findOpen("console/vol0/restore").orElseThrow().input().orElseThrow())
         .isInstanceOfSatisfying(
             RestoreWorkflow.Input.class,
             input -> {
@@ -269,7 +273,7 @@ class ConsoleRunsIT {
     assertThat(begin("snapshot", "vol0").error()).isEqualTo("409 a plain volume has no log");
     assertThat(get("*", "/runs?limit=1001").status()).isEqualTo(400);
     assertThat(get("*", "/run?id=x&runId=y").status()).isEqualTo(400);
-    assertThat(runs.list(Optional.empty(), Runs.Which.ALL, 10)).isEmpty();
+    assertThat(runs.list(Optional.empty(), TemporalRunClient.ListFilter.ALL, 10)).isEmpty();
   }
 
   /** Terminated at once, because the status query of an open run would wait for a worker. */
@@ -280,7 +284,7 @@ class ConsoleRunsIT {
   }
 
   private void schedule(String name, String volumes) throws Exception {
-    group.tell(
+    group.send(
         "c0",
         new Command.WriteSchedule(
             new ScheduleRecord(
@@ -289,7 +293,7 @@ class ConsoleRunsIT {
                 volumes,
                 "Retain",
                 Map.of("grant", SECRET),
-                new When.Every(Duration.ofDays(1)),
+                new Recurrence.Every(Duration.ofDays(1)),
                 false,
                 Instant.now())));
   }
@@ -354,19 +358,19 @@ class ConsoleRunsIT {
     assertThat(get("*", "/runs").error()).isEqualTo("503 no worker answers");
   }
 
-  private final class Others implements Servers {
+  private final class Others implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException, InterruptedException {
       if (command instanceof Command.FindRestoreRoot) return new Reply.RestoreRoot("/restores");
       if (!server.startsWith("w")) return servers.call(server, command);
-      ConsoleRuns worker = workers.get(server);
+      ConsoleRequestHandler worker = workers.get(server);
       if (worker == null) throw new UnreachableException(server + " is down", null);
       try {
         return command instanceof Command.ForConsole request
-            ? worker.answer(request)
+            ? worker.handle(request)
             : new Reply.Done();
-      } catch (RefusedException e) {
-        return new Reply.Refused(e.refusal());
+      } catch (BackstayException e) {
+        return new Reply.Refused(e.error());
       }
     }
 
@@ -376,10 +380,10 @@ class ConsoleRunsIT {
     }
   }
 
-  private final class OfWorker implements Connection {
+  private final class OfWorker implements ClientConnection {
     @Override
-    public String group() {
-      return group.group();
+    public String groupId() {
+      return group.groupId();
     }
 
     @Override
@@ -388,12 +392,12 @@ class ConsoleRunsIT {
     }
 
     @Override
-    public Servers servers() {
+    public ServerRpc servers() {
       return group;
     }
 
     @Override
-    public Runs runs() throws UnreachableException {
+    public TemporalRunClient runs() throws UnreachableException {
       if (isTemporalDown) throw new UnreachableException("Temporal is down", null);
       temporalUses.incrementAndGet();
       return runs;
@@ -406,10 +410,10 @@ class ConsoleRunsIT {
 
     /** Answers become stale only when the test says so. */
     @Override
-    public Time time() {
-      return new OtherTime(group.time()) {
+    public Env env() {
+      return new ForwardingEnv(group.env()) {
         @Override
-        public long nanos() {
+        public long nanoTime() {
           return group.later.toNanos();
         }
       };

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.host.group.Launch;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.twin.Prerequisites;
 import java.nio.file.Files;
@@ -32,10 +32,11 @@ class DemoIT {
     Path err = directory.resolve("err");
     ProcessBuilder builder =
         new ProcessBuilder(
-                Launch.asThisProcess().command("demo", "-o", "json", "--dir", leftover.toString()))
+                ProcessLauncher.fromCurrentProcess()
+                    .command("demo", "-o", "json", "--dir", leftover.toString()))
             .redirectOutput(out.toFile())
             .redirectError(err.toFile());
-    builder.environment().putAll(Launch.asThisProcess().environment());
+    builder.environment().putAll(ProcessLauncher.fromCurrentProcess().environment());
     builder
         .environment()
         .putAll(Map.of("BACKSTAY_TEMPORAL", "", "XDG_CACHE_HOME", cache.toString()));
@@ -71,7 +72,7 @@ class DemoIT {
 
     assertCompleted(result, place);
     assertThat(result.path("uiUrl").asText()).startsWith("http");
-    assertThat(result.path("sizeBytes").asLong()).isEqualTo((3 << 20) + DemoFiles.SPACE_BYTES);
+    assertThat(result.path("sizeBytes").asLong()).isEqualTo((3 << 20) + DemoFileStore.SPACE_BYTES);
     assertThat(image).hasBinaryContent(content);
   }
 
@@ -84,7 +85,7 @@ class DemoIT {
         new LiveGroup(directory.resolve("unused"))
             .backstay("--dir", directory.toString(), "demo", "--image", image.toString());
 
-    assertThat(demo.exit()).isEqualTo(4);
+    assertThat(demo.exitCode()).isEqualTo(4);
     assertThat(image).hasContent("precious");
   }
 
@@ -97,7 +98,7 @@ class DemoIT {
           new LiveGroup(directory.resolve("unused"))
               .backstay("--dir", directory.toString(), "demo");
 
-      assertThat(demo.exit()).isEqualTo(4);
+      assertThat(demo.exitCode()).isEqualTo(4);
       assertThat(marker).hasContent(owner);
     }
   }
@@ -112,7 +113,7 @@ class DemoIT {
     assertThat(place).doesNotExist();
     for (String server : List.of("temporal", "a0", "w0")) {
       String config = place.resolve("group/configs/%s.json".formatted(server)).toString();
-      assertThat(ProcessTable.ofThisMachine().withArguments(List.of(config))).isEmpty();
+      assertThat(ProcessTable.ofThisHost().findByArguments(List.of(config))).isEmpty();
     }
   }
 
@@ -128,7 +129,7 @@ class DemoIT {
     Files.writeString(own.resolve("thesis"), "precious");
     LiveGroup.Ran demo =
         new LiveGroup(directory.resolve("unused")).backstay("--dir", own.toString(), "demo");
-    assertThat(demo.exit()).isEqualTo(4);
+    assertThat(demo.exitCode()).isEqualTo(4);
     assertThat(own.resolve("thesis")).hasContent("precious");
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.cli.demo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -54,9 +54,9 @@ class DiskImageTest {
             Files.write(directory.resolve("vm"), new byte[] {'Q', 'F', 'I', (byte) 0xfb}),
             "qcow2")
         .forEach((path, reason) ->
-            assertThatThrownBy(() -> DiskImage.validated(path))
+            assertThatThrownBy(() -> DiskImage.openValidated(path))
                 .isInstanceOfSatisfying(
-                    RefusedException.class, e -> assertThat(e.refusal().found()).contains(reason)));
+                    BackstayException.class, e -> assertThat(e.error().found()).contains(reason)));
   }
 
   private DiskImage image(String name, long sizeBytes, long... nonZeroOffsets) throws IOException {

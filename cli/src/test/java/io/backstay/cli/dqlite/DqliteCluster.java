@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.nbd.NbdTools;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Cbor;
@@ -196,14 +196,14 @@ final class DqliteCluster implements AutoCloseable {
     for (int copy : copies) line.add(home(copy).toString());
     line.addAll(List.of("--to", ready.toString()));
     line.addAll(List.of("--cluster", members(nodes).toString()));
-    Answer ran = CommandLines.run(directory, line.toArray(String[]::new));
-    assertThat(ran.exit()).as(ran.err()).isIn(0, 3);
+    CliResult ran = CommandLines.run(directory, line.toArray(String[]::new));
+    assertThat(ran.exitCode()).as(ran.err()).isIn(0, 3);
     for (int node : nodes) {
       if (Files.exists(home(node)))
         Files.move(home(node), directory.resolve("old%d-%d".formatted(recoveries, node)));
       Files.move(ready.resolve(address(node)), home(node));
     }
-    return Cbor.json().readTree(ran.out());
+    return Cbor.jsonMapper().readTree(ran.out());
   }
 
   private Path members(List<Integer> nodes) throws IOException {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -43,15 +43,16 @@ class DqliteCommandsIT {
     assertThat(made).hasSize(1);
     assertThat(Path.of(made.path(0).path("directory").asText()).resolve("info.yaml"))
         .hasContent("Address: 10.0.0.7:9001\nID: 7\nRole: 0\n");
-    assertThat(run(line).exit()).as("nothing is overwritten").isEqualTo(4);
+    assertThat(run(line).exitCode()).as("nothing is overwritten").isEqualTo(4);
   }
 
   @Test
   void anInvalidFileIsRefusedWithTheLineNumber() throws IOException {
     Path cluster = Files.writeString(directory.resolve("cluster.yaml"), "- Adress: 10.0.0.7:9001");
     Path target = directory.resolve("ready");
-    Answer ran = run("recover", COPY, "--cluster", cluster.toString(), "--to", target.toString());
-    assertThat(ran.exit()).isEqualTo(2);
+    CliResult ran =
+        run("recover", COPY, "--cluster", cluster.toString(), "--to", target.toString());
+    assertThat(ran.exitCode()).isEqualTo(2);
     assertThat(ran.err()).contains("line 1", "Adress", "ID: NUMBER");
     assertThat(target).doesNotExist();
   }
@@ -59,14 +60,14 @@ class DqliteCommandsIT {
   private JsonNode json(int exit, String schema, String... args) throws IOException {
     List<String> line = new ArrayList<>(List.of(args));
     line.addAll(List.of("-o", "json"));
-    Answer ran = run(line.toArray(String[]::new));
-    assertThat(ran.exit()).as(ran.err()).isEqualTo(exit);
-    JsonNode answer = Cbor.json().readTree(ran.out());
+    CliResult ran = run(line.toArray(String[]::new));
+    assertThat(ran.exitCode()).as(ran.err()).isEqualTo(exit);
+    JsonNode answer = Cbor.jsonMapper().readTree(ran.out());
     assertThat(Schema.of(schema).misfits(answer)).isEmpty();
     return answer;
   }
 
-  private Answer run(String... args) {
+  private CliResult run(String... args) {
     List<String> line = new ArrayList<>(List.of("dqlite"));
     line.addAll(List.of(args));
     return CommandLines.run(directory, line.toArray(String[]::new));

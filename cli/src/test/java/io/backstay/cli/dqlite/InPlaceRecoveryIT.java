@@ -35,7 +35,7 @@ class InPlaceRecoveryIT {
         cluster.home(2).toString(),
         "--yes"
       };
-      assertThat(group.backstay(line).exit()).as("the nodes still run").isEqualTo(7);
+      assertThat(group.backstay(line).exitCode()).as("the nodes still run").isEqualTo(7);
       cluster.write(20);
       cluster.kill(cluster.running());
 

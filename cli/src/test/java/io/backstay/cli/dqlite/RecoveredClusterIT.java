@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
-import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.CliResult;
 import io.backstay.twin.Sample;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -121,7 +121,7 @@ class RecoveredClusterIT {
       Set<Integer> recovered = cluster.acknowledged();
       cluster.write(20);
       cluster.kill(cluster.running());
-      Answer ran =
+      CliResult ran =
           CommandLines.run(
               directory,
               "dqlite",
@@ -164,8 +164,8 @@ class RecoveredClusterIT {
   @Test
   void theDirectoryOfARunningNodeIsRefused() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 1)) {
-      Answer ran = CommandLines.run(directory, "dqlite", "inspect", cluster.home(1).toString());
-      assertThat(ran.exit()).isEqualTo(7);
+      CliResult ran = CommandLines.run(directory, "dqlite", "inspect", cluster.home(1).toString());
+      assertThat(ran.exitCode()).isEqualTo(7);
       assertThat(ran.err()).contains("in-use", "dqlite-demo");
     }
   }

@@ -3,12 +3,12 @@ package io.backstay.cli.kit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.command.Shell;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Setup;
+import io.backstay.host.group.GroupSetup;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -26,13 +26,13 @@ class KitCommandsTest {
   private static final String PASSPHRASE = "walnut orbit candle fjord";
 
   @TempDir private Path directory;
-  private Layout layout;
+  private GroupLayout layout;
 
   @BeforeEach
   void createGroup() throws Exception {
-    layout = new Layout(directory.resolve("group"));
-    try (Setup setup = new Setup(layout, Time.system())) {
-      setup.make(GroupOptions.DEFAULT);
+    layout = new GroupLayout(directory.resolve("group"));
+    try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
+      setup.create(GroupOptions.DEFAULT);
     }
   }
 
@@ -40,8 +40,7 @@ class KitCommandsTest {
     Path file = Files.writeString(directory.resolve("phrase"), passphrase);
     Map<String, String> environment = Map.of("BACKSTAY_DIR", layout.directory().toString());
     Shell shell =
-        new Shell(
-            InputStream.nullInputStream(), System.out, System.err, environment, Time.system());
+        new Shell(InputStream.nullInputStream(), System.out, System.err, environment, Env.system());
     List<String> line = new ArrayList<>(List.of(command));
     line.addAll(List.of("--passphrase-file", file.toString()));
     return KitCommands.of(shell).execute(line.toArray(String[]::new)) == 0;
@@ -59,19 +58,19 @@ class KitCommandsTest {
 
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(kit)))
         .isEqualTo("rw-------");
-    assertThat(RecoveryKit.decrypted(Files.readAllBytes(kit), key()).files())
+    assertThat(RecoveryKit.decrypt(Files.readAllBytes(kit), key()).files())
         .containsKey("ca/ca.key");
   }
 
   @Test
   void onlyItsOwnCommandChangesThePassphrase() throws Exception {
     String typo = PASSPHRASE + "s";
-    KitKey.of(PASSPHRASE.toCharArray(), Time.system().random()).write(layout.directory());
+    KitKey.of(PASSPHRASE.toCharArray(), Env.system().random()).write(layout.directory());
 
     assertThat(succeeds(typo, "write", directory.resolve("kit").toString())).isFalse();
     assertThat(directory.resolve("kit")).doesNotExist();
 
     assertThat(succeeds(typo, "passphrase")).isTrue();
-    assertThat(key().isFrom(typo.toCharArray())).isTrue();
+    assertThat(key().matchesPassphrase(typo.toCharArray())).isTrue();
   }
 }

@@ -5,25 +5,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.cli.command.ServedLog;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.point.InPlaceEffect;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.point.InPlaceRestorePreview;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.point.RemovalPreview;
-import io.backstay.client.point.RestoreEffect;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.client.point.RestorePreview;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
-import io.backstay.seam.DeviceFacts;
-import io.backstay.seam.Time;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.Env;
 import io.backstay.twin.Schema;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.wire.ServerRpc;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
 import java.time.Instant;
@@ -46,8 +46,8 @@ class DryRunTest {
   }
 
   /** The usual servers, except that the test supplies the replies to dry-run queries. */
-  private Servers answering(Reply... replies) {
-    return new Servers() {
+  private ServerRpc answering(Reply... replies) {
+    return new ServerRpc() {
       @Override
       public Reply call(String server, Command command) throws IOException, InterruptedException {
         if (command instanceof Command.ListPoints) return servers.call(server, command);
@@ -62,112 +62,118 @@ class DryRunTest {
     };
   }
 
-  private static RemovalDecision fate(long gid, String... reasons) {
+  private static RemovalDecision disposition(long gid, String... reasons) {
     return new RemovalDecision(gid, T0.plusSeconds(gid), Optional.empty(), List.of(reasons));
   }
 
-  private static String told(long gid) {
-    return "gid %d (%s)".formatted(gid, Quantity.time(T0.plusSeconds(gid)));
+  private static String notified(long gid) {
+    return "gid %d (%s)".formatted(gid, UnitFormat.time(T0.plusSeconds(gid)));
   }
 
-  private static RemovalPreview preview(List<RemovalDecision> fates) {
-    return new RemovalPreview("log0", "a0", RemovalSummary.of(fates, 0));
+  private static RemovalPreview preview(List<RemovalDecision> dispositions) {
+    return new RemovalPreview("log0", "a0", RemovalSummary.of(dispositions, 0));
   }
 
   @Test
   void aLongRetentionListSaysWhereItContinues() {
     List<RemovalDecision> many =
         LongStream.range(0, 3000)
-            .mapToObj(gid -> gid % 3 == 0 ? fate(gid, "recent") : fate(gid))
+            .mapToObj(gid -> gid % 3 == 0 ? disposition(gid, "recent") : disposition(gid))
             .toList();
-    assertThat(new RemovalText(preview(many)).table().lines())
+    assertThat(new RemovalFormatter(preview(many)).table().lines())
         .hasSize(RemovalSummary.ROWS_MAX + 3)
         .endsWith(
             "to see more, add --list-from 750",
             "log0 on a0: the policy would remove 2000 of 3000 points, from %s to %s"
-                .formatted(told(1), told(2999)));
+                .formatted(notified(1), notified(2999)));
   }
 
   @Test
   void aMergeReportsWhichPointsAreRemovedAndWhyOthersAreKept() throws Exception {
-    RemovalPreview removal = preview(List.of(fate(2), fate(3, "held"), fate(5)));
-    assertThat(new RemovalText(removal).text().lines())
+    RemovalPreview removal =
+        preview(List.of(disposition(2), disposition(3, "held"), disposition(5)));
+    assertThat(new RemovalFormatter(removal).format().lines())
         .containsExactly(
             "points of log0 on a0:",
-            "  2 will be DESTROYED, from %s to %s".formatted(told(2), told(5)),
-            "  %s stays: in use".formatted(told(3)));
-    assertThat(Schema.of("removal").misfits(Cbor.json().valueToTree(removal))).isEmpty();
+            "  2 will be DESTROYED, from %s to %s".formatted(notified(2), notified(5)),
+            "  %s stays: in use".formatted(notified(3)));
+    assertThat(Schema.of("removal").misfits(Cbor.jsonMapper().valueToTree(removal))).isEmpty();
   }
 
   @Test
   void aLongListOfKeptPointsIsShortened() {
     List<RemovalDecision> many =
-        LongStream.range(0, 25).mapToObj(gid -> fate(gid, "reason " + gid)).toList();
-    assertThat(new RemovalText(preview(many)).text().lines())
+        LongStream.range(0, 25).mapToObj(gid -> disposition(gid, "reason " + gid)).toList();
+    assertThat(new RemovalFormatter(preview(many)).format().lines())
         .hasSize(23)
         .contains("  no points will be destroyed")
         .endsWith("  and 5 more stay");
   }
 
-  private RestoreEffect effect(String to, DeviceFacts found) throws Exception {
+  private RestorePreview effect(String to, DeviceInfo found) throws Exception {
     return points(answering(new Reply.DeviceFound(found, null, Optional.empty())))
         .previewRestore(
-            "log0", new WhichPoint(3L, null, null, null), null, Place.parse("target", to));
+            "log0", new PointSelector(3L, null, null, null), null, HostPath.parse("target", to));
   }
 
   /** A dry run works while a database uses the volume. */
   @Test
   void aDryRunOfAnInPlaceRestoreWorksWhileClientsAreConnected() throws Exception {
     servers.log("log0", ServedLog.with("nbdfuse (pid 7)"));
-    InPlaceEffect effect =
+    InPlaceRestorePreview effect =
         points(servers)
             .previewRestore(
                 new RestoreSourceWorkflow.Input("log0", 3L, null, null, null, null, null));
     assertThat(effect.gid()).isEqualTo(3);
-    assertThat(effect.obstacles()).extracting(Refusal::code).containsExactly(RefusalCode.IN_USE);
-    assertThat(RestoreText.of(effect))
+    assertThat(effect.obstacles()).extracting(ErrorInfo::code).containsExactly(ErrorCode.IN_USE);
+    assertThat(RestoreEffectFormatter.format(effect))
         .contains("gid 3 (")
         .contains("! refused now: log0 is in use (connected over NBD: nbdfuse (pid 7))");
-    assertThat(Schema.of("restore-in-place-dry-run").misfits(Cbor.json().valueToTree(effect)))
+    assertThat(Schema.of("restore-in-place-dry-run").misfits(Cbor.jsonMapper().valueToTree(effect)))
         .isEmpty();
   }
 
   @Test
   void aDryRunReportsThePointEvenIfTheTargetIsUnusable() throws Exception {
-    Refusal used = Refusal.of(RefusalCode.IN_USE, "/x is the source of vol1").found("it is used");
-    RestoreEffect effect =
+    ErrorInfo used = ErrorInfo.of(ErrorCode.IN_USE, "/x is the source of vol1").found("it is used");
+    RestorePreview effect =
         points(answering(new Reply.Refused(used)))
             .previewRestore(
-                "log0", new WhichPoint(3L, null, null, null), null, Place.parse("target", "n0:/x"));
+                "log0",
+                new PointSelector(3L, null, null, null),
+                null,
+                HostPath.parse("target", "n0:/x"));
     assertThat(effect.gid()).isEqualTo(3);
-    assertThat(RestoreText.of(effect))
+    assertThat(RestoreEffectFormatter.format(effect))
         .endsWith("! refused now: /x is the source of vol1 (it is used)");
-    assertThat(Schema.of("restore-dry-run").misfits(Cbor.json().valueToTree(effect))).isEmpty();
+    assertThat(Schema.of("restore-dry-run").misfits(Cbor.jsonMapper().valueToTree(effect)))
+        .isEmpty();
   }
 
   /** Rule K6: the dry run queries the server that would do the writing. */
   @Test
   void aRestoreReportsWhatIsAtItsTarget() throws Exception {
-    DeviceFacts file = new DeviceFacts("/x", DeviceFacts.Kind.FILE, 1 << 20, "1:2", false);
-    RestoreEffect effect = effect("n1:/x", file);
+    DeviceInfo file = new DeviceInfo("/x", DeviceInfo.Kind.FILE, 1 << 20, "1:2", false);
+    RestorePreview effect = effect("n1:/x", file);
     assertThat(asked).singleElement().asString().startsWith("s1 ExamineTarget");
     assertThat(effect.needsOverwrite()).isTrue();
-    assertThat(RestoreText.of(effect))
+    assertThat(RestoreEffectFormatter.format(effect))
         .contains("restoring log0 to n1:/x:", "gid 3 (", "4.0 MiB from a0")
         .endsWith(
             "a file of 1.0 MiB that contains data; restoring requires --overwrite, which DESTROYS that data");
-    assertThat(Schema.of("restore-dry-run").misfits(Cbor.json().valueToTree(effect))).isEmpty();
+    assertThat(Schema.of("restore-dry-run").misfits(Cbor.jsonMapper().valueToTree(effect)))
+        .isEmpty();
   }
 
   @Test
   void aRestoreToANewFileNeedsNoOverwrite() throws Exception {
-    RestoreEffect effect = effect("n0:/x", DeviceFacts.absent("/x"));
+    RestorePreview effect = effect("n0:/x", DeviceInfo.absent("/x"));
     assertThat(asked).singleElement().asString().startsWith("a0 ExamineTarget");
     assertThat(effect.needsOverwrite()).isFalse();
-    assertThat(RestoreText.of(effect)).endsWith("target: nothing is there");
+    assertThat(RestoreEffectFormatter.format(effect)).endsWith("target: nothing is there");
   }
 
-  private static PointClient points(Servers servers) {
-    return new PointClient(servers, Time.system());
+  private static PointClient points(ServerRpc servers) {
+    return new PointClient(servers, Env.system());
   }
 }

@@ -7,9 +7,9 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.LoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.Appender;
-import io.backstay.activity.RefusalFailure;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.concurrent.RejectedExecutionException;
@@ -45,8 +45,8 @@ class LogSetupIT {
 
   @Test
   void aRefusalIsOneLine() {
-    Refusal refusal = Refusal.of(RefusalCode.ALREADY_RUNNING, "a backup is running").next("wait");
-    assertThat(logged(RefusalFailure.of(refusal)))
+    ErrorInfo error = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "a backup is running").next("wait");
+    assertThat(logged(ApplicationFailures.of(error)))
         .endsWith(" WARN  Handler: failed: a backup is running; next: wait\n")
         .hasLineCount(1);
   }
@@ -98,7 +98,7 @@ class LogSetupIT {
     private Complaint() {}
 
     public static void main(String[] arguments) {
-      LogSetup.off();
+      LogSetup.disable();
       Logger.getLogger("io.netty.channel.AbstractChannel")
           .log(Level.WARNING, "Force-closing a channel", new RejectedExecutionException());
     }

@@ -3,15 +3,15 @@ package io.backstay.cli.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.OutputFormat;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.client.run.Completed;
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.run.CompletedRun;
 import io.backstay.client.run.RunHandle;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.backup.SnapshotWorkflow;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class RunAnswersTest {
   private static final Instant T0 = Instant.parse("2026-11-21T08:00:00Z");
 
-  private static final String SHOWN = Quantity.time(T0);
+  private static final String SHOWN = UnitFormat.time(T0);
 
   static Arguments[] results() {
     return new Arguments[] {
@@ -93,7 +93,7 @@ class RunAnswersTest {
               + " destroyed, 1.5 s"),
       Arguments.of(
           "restore",
-          restored(1.25, ChosenPoint.Evidence.NOTHING_WRITTEN),
+          restored(1.25, ChosenPoint.GapEvidence.NOTHING_WRITTEN),
           "log0 at gid 9 ("
               + SHOWN
               + ", 1.250 s before the requested time, with no writes in between)"
@@ -105,7 +105,7 @@ class RunAnswersTest {
     };
   }
 
-  private static RestoreWorkflow.Result restored(Double gap, ChosenPoint.Evidence evidence) {
+  private static RestoreWorkflow.Result restored(Double gap, ChosenPoint.GapEvidence evidence) {
     return new RestoreWorkflow.Result(
         "log0", 9, "n0:/x", 1 << 20, 2 << 20, 1.5, null, T0, gap, evidence, "a0", null, null);
   }
@@ -113,29 +113,31 @@ class RunAnswersTest {
   @ParameterizedTest
   @MethodSource("results")
   void aResultMatchesItsSchemaAndHasAShortSummary(String schema, Object result, String text) {
-    JsonNode answer = Cbor.json().valueToTree(new Completed<>("id", "run", result));
+    JsonNode answer = Cbor.jsonMapper().valueToTree(new CompletedRun<>("id", "run", result));
     assertThat(Schema.of(schema).misfits(answer)).isEmpty();
-    assertThat(ResultTexts.of(result)).hasValue(text);
+    assertThat(ResultFormatter.format(result)).hasValue(text);
   }
 
   @Test
   void fieldsAreShownAsTextWithoutSignatures() throws Exception {
     JsonNode input =
-        Cbor.json()
+        Cbor.jsonMapper()
             .readTree(
                 """
                 {"volume":"vol0","archives":["a0","a1"],"label":null,"grant":"AAAA",\
                 "with":{"to":"a1"}}\
                 """);
-    assertThat(RunText.fields(input)).isEqualTo("volume vol0, archives a0 a1, with (to a1)");
+    assertThat(RunFormatter.formatFields(input))
+        .isEqualTo("volume vol0, archives a0 a1, with (to a1)");
   }
 
   @Test
   void aCancelledRestoreNamesWhatItLeavesBehind() {
-    assertThat(RunHandle.left("restore/log0/srv/x.img"))
+    assertThat(RunHandle.describeLeftovers("restore/log0/srv/x.img"))
         .contains(" /srv/x.img.partial", "repeat the command");
-    assertThat(RunHandle.left("restore/log0/n1:/x")).contains(" n1:/x.partial");
-    assertThat(RunHandle.left("full-backup/log0")).startsWith("the data copied so far");
+    assertThat(RunHandle.describeLeftovers("restore/log0/n1:/x")).contains(" n1:/x.partial");
+    assertThat(RunHandle.describeLeftovers("full-backup/log0"))
+        .startsWith("the data copied so far");
   }
 
   @ParameterizedTest
@@ -143,7 +145,7 @@ class RunAnswersTest {
   void anUnprovenComparisonAndAnIncompleteDrainExitWith3InEveryFormat(OutputFormat format) {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
-        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
+        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
     shell.format(format);
 
     assertThat(
@@ -153,7 +155,8 @@ class RunAnswersTest {
                         "v", 1, "a0", false, 1, 1, T0, "it was written to"),
                     new DrainWorkflow.Result("a0", List.of("v"), List.of(), Map.of()),
                     new DrainWorkflow.Result("a0", List.of(), List.of(), Map.of("v", "a1 is full")))
-                .map(result -> new RunPrinter(shell).print(new Completed<>("id", "run", result))))
+                .map(
+                    result -> new RunPrinter(shell).print(new CompletedRun<>("id", "run", result))))
         .containsExactly(0, 3, 0, 3);
   }
 }

@@ -2,14 +2,14 @@ package io.backstay.cli.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.client.status.Health;
-import io.backstay.client.status.Health.Level;
+import io.backstay.client.status.HealthReport;
+import io.backstay.client.status.HealthReport.Level;
 import io.backstay.client.status.StatusReport;
 import io.backstay.client.status.StatusReport.State;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Step;
-import io.backstay.diagnosis.Way;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 
 /** The output of {@code check} for monitoring systems. */
 class CheckTest {
-  private static final Health.AgesMax USUAL =
-      new Health.AgesMax(Optional.empty(), Optional.empty());
+  private static final HealthReport.AgeLimits USUAL =
+      new HealthReport.AgeLimits(Optional.empty(), Optional.empty());
   private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
 
   private static StatusReport report(List<Problem> problems, StatusReport.Volume... volumes) {
@@ -32,7 +32,7 @@ class CheckTest {
         "g",
         "/d",
         NOW,
-        new StatusReport.Process(Optional.empty(), State.UP),
+        new StatusReport.ProcessStatus(Optional.empty(), State.UP),
         List.of(),
         temporal,
         Optional.of(NOW),
@@ -52,7 +52,7 @@ class CheckTest {
         kind,
         Problem.Subject.server("a0"),
         found,
-        Remedy.harmless(Way.RESTART, new Step.Up(List.of())));
+        Remedy.lossless(RemedyKind.RESTART, new RemedyStep.StartServers(List.of())));
   }
 
   private static StatusReport.Volume volume(long ageSeconds) {
@@ -81,13 +81,13 @@ class CheckTest {
         List.of());
   }
 
-  private static Health health(StatusReport report) {
-    return Health.of(report, List.of(), USUAL);
+  private static HealthReport health(StatusReport report) {
+    return HealthReport.of(report, List.of(), USUAL);
   }
 
   @Test
   void aHealthyGroupPrintsOneLine() {
-    Health health = health(report(List.of(), volume(3)));
+    HealthReport health = health(report(List.of(), volume(3)));
     assertThat(health.level()).isEqualTo(Level.OK);
     assertThat(CheckCommand.text(health))
         .isEqualTo("OK: all servers are responding, protected volumes: 1");
@@ -95,7 +95,7 @@ class CheckTest {
 
   @Test
   void theWorstFindingComesFirstAndDeterminesTheResult() {
-    Health health =
+    HealthReport health =
         health(
             report(
                 List.of(
@@ -109,7 +109,7 @@ class CheckTest {
             "CRITICAL: a0: connection refused; run: backstay up (and 2 more)",
             "WARNING: a0: its certificate ends in 10 days; run: backstay up",
             "WARNING: a0: the disk is nearly full; run: backstay up");
-    assertThat(Schema.of("check").misfits(Cbor.json().valueToTree(health))).isEmpty();
+    assertThat(Schema.of("check").misfits(Cbor.jsonMapper().valueToTree(health))).isEmpty();
   }
 
   @Test
@@ -118,7 +118,7 @@ class CheckTest {
     assertThat(health(report(List.of(), never)).level()).isEqualTo(Level.WARNING);
     assertThat(health(report(List.of(), volume(3601))).findings())
         .containsExactly(
-            new Health.Finding(
+            new HealthReport.Finding(
                 Level.CRITICAL,
                 "vol0",
                 "the newest restorable point is 1 h 0 min old; the limit is 1 h 0 min"));
@@ -126,11 +126,12 @@ class CheckTest {
 
   @Test
   void explicitAgeLimitsApplyToEveryVolume() {
-    Health.AgesMax ages =
-        new Health.AgesMax(Optional.of(Duration.ofDays(1)), Optional.of(Duration.ofDays(2)));
+    HealthReport.AgeLimits ages =
+        new HealthReport.AgeLimits(
+            Optional.of(Duration.ofDays(1)), Optional.of(Duration.ofDays(2)));
     StatusReport report =
         report(List.of(problem(Problem.Kind.ARCHIVE_UNREACHABLE, "no answer")), volume(100_000));
-    assertThat(Health.of(report, List.of("vol0"), ages).level()).isEqualTo(Level.WARNING);
-    assertThat(Health.of(report, List.of("vol0"), ages).findings()).hasSize(1);
+    assertThat(HealthReport.of(report, List.of("vol0"), ages).level()).isEqualTo(Level.WARNING);
+    assertThat(HealthReport.of(report, List.of("vol0"), ages).findings()).hasSize(1);
   }
 }

@@ -4,29 +4,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.server.RestartServerCommand;
-import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.cli.volume.VolumeCommands;
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.RunWaitReason;
 import io.backstay.client.status.CurrentOperation;
-import io.backstay.client.status.Hops;
-import io.backstay.client.status.ServerDisk;
+import io.backstay.client.status.PipelineStatus;
+import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusReport;
 import io.backstay.client.status.StatusReport.State;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Way;
+import io.backstay.diagnosis.RemedyKind;
 import io.backstay.host.group.Version;
 import io.backstay.model.Compression;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Point;
-import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.Protocol;
-import io.backstay.wire.Recoverable;
+import io.backstay.wire.ProtocolVersion;
+import io.backstay.wire.TrashEntry;
 import io.backstay.workflow.volume.VolumeSettings;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,27 +39,29 @@ import org.junit.jupiter.api.Test;
 /** The text and JSON of {@code status} for volumes whose log is sent. */
 class StatusTextTest {
   private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
-  private static final String SHOWN = Quantity.time(NOW);
+  private static final String SHOWN = UnitFormat.time(NOW);
   private static final Optional<Instant> T = Optional.of(NOW);
-  private static final Optional<StatusReport.Newest> GID =
-      Optional.of(new StatusReport.Newest(7, NOW));
+  private static final Optional<StatusReport.NewestPoint> GID =
+      Optional.of(new StatusReport.NewestPoint(7, NOW));
 
-  private static Hops hops(State archive) {
-    Hops.ToProxy storage =
-        new Hops.ToProxy(
+  private static PipelineStatus hops(State archive) {
+    PipelineStatus.StorageStage storage =
+        new PipelineStatus.StorageStage(
             "s0", Optional.of("p0"), 2048, 4096, Optional.of(2L), GID, T, Optional.of("slow"));
-    Hops.Delivery delivery =
-        new Hops.Delivery("a0", 2, 4096, 65, T, Optional.of("connection refused"));
-    Hops.Spool spool = new Hops.Spool(2, 4096, Optional.of(7L), 1, List.of(delivery));
-    Hops.Chain chain =
-        new Hops.Chain(Optional.of(1), List.of(2), 5, 4096, Optional.of(7L), Optional.of("5 to 8"));
-    return new Hops(
+    PipelineStatus.Delivery delivery =
+        new PipelineStatus.Delivery("a0", 2, 4096, 65, T, Optional.of("connection refused"));
+    PipelineStatus.Spool spool =
+        new PipelineStatus.Spool(2, 4096, Optional.of(7L), 1, List.of(delivery));
+    PipelineStatus.Chain chain =
+        new PipelineStatus.Chain(
+            Optional.of(1), List.of(2), 5, 4096, Optional.of(7L), Optional.of("5 to 8"));
+    return new PipelineStatus(
         Optional.of(storage),
         List.of(
-            new Hops.AtProxy("p0", State.UP, Optional.empty(), Optional.of(spool)),
-            new Hops.AtProxy("p1", State.UNKNOWN, T, Optional.empty())),
+            new PipelineStatus.ProxyStage("p0", State.UP, Optional.empty(), Optional.of(spool)),
+            new PipelineStatus.ProxyStage("p1", State.UNKNOWN, T, Optional.empty())),
         List.of(
-            new Hops.AtArchive(
+            new PipelineStatus.ArchiveStage(
                 "a0",
                 archive,
                 T,
@@ -75,7 +77,7 @@ class StatusTextTest {
                 Optional.empty(),
                 Optional.empty())),
         List.of(
-            new Hops.AtArchive(
+            new PipelineStatus.ArchiveStage(
                 "a1",
                 State.UP,
                 Optional.empty(),
@@ -97,7 +99,7 @@ class StatusTextTest {
         Problem.Kind.LOG_LATE,
         Problem.Subject.server("vol0"),
         found,
-        new Remedy(Way.WAIT, List.of(), "", ""));
+        new Remedy(RemedyKind.WAIT, List.of(), "", ""));
   }
 
   static StatusReport.Volume volume(State archive) {
@@ -143,17 +145,17 @@ class StatusTextTest {
         "g",
         "/d",
         NOW,
-        new StatusReport.Process(Optional.empty(), State.UP),
+        new StatusReport.ProcessStatus(Optional.empty(), State.UP),
         List.of(servers),
         new StatusReport.Temporal("t:1", "", Optional.empty(), true, "n", State.UP, T, NO_TEXT),
         T,
         Optional.empty(),
         volumes,
         List.of(WAITING, RUNNING),
-        Protocol.VERSION_MAX - 1,
+        ProtocolVersion.VERSION_MAX - 1,
         List.of(),
         List.of(
-            new Recoverable(
+            new TrashEntry(
                 "old", Optional.empty(), "old~2026-11-20", "a0", NOW, NOW, T, Optional.of(4096L))),
         List.of(),
         Optional.empty(),
@@ -171,7 +173,8 @@ class StatusTextTest {
           Optional.of("sending"),
           Optional.of(0L),
           Optional.of(0L),
-          Optional.of(new WaitingFor("a1 since 02:13:07 +01:00: connection refused", "refused")));
+          Optional.of(
+              new RunWaitReason("a1 since 02:13:07 +01:00: connection refused", "refused")));
 
   private static final CurrentOperation RUNNING =
       new CurrentOperation(
@@ -186,13 +189,13 @@ class StatusTextTest {
 
   @Test
   void runningWorkHasALineAndWaitingWorkSaysWhatItWaitsFor() {
-    assertThat(OperationsText.lines(report(State.UP).operations(), NOW))
+    assertThat(OperationFormatter.lines(report(State.UP).operations(), NOW))
         .containsExactly(
             "! vol1: replicate on a0 is waiting for a1 since 02:13:07 +01:00: connection refused;"
                 + " see backstay run list --open",
             "running: full-backup of vol0 at s0, 45 %, since "
-                + Quantity.time(NOW.minusSeconds(60)).split(" ", 2)[1]);
-    assertThat(OperationsText.lines(Collections.nCopies(23, RUNNING), NOW))
+                + UnitFormat.time(NOW.minusSeconds(60)).split(" ", 2)[1]);
+    assertThat(OperationFormatter.lines(Collections.nCopies(23, RUNNING), NOW))
         .hasSize(21)
         .endsWith("and 3 more: backstay run list --open");
   }
@@ -221,14 +224,14 @@ class StatusTextTest {
   /** After an upgrade, a restarted server runs the new build while the others run the old one. */
   @Test
   void versionsAreShownWhereTheyDiffer() {
-    String own = Version.software();
+    String own = Version.fullVersion();
     StatusReport same = report(State.UP, server("a0", own), server("a1", own));
     assertThat(StatusCommand.servers(same)).doesNotContain("VERSION", own);
     String finish = "backstay host upgrade --finish";
     assertThat(StatusCommand.text(same)).as("rule N12").contains(finish);
     StatusReport mixed = report(State.UP, server("a0", own), server("a1", "backstay 1 build 7"));
     assertThat(StatusCommand.servers(mixed)).contains("VERSION", own, "backstay 1 build 7");
-    assertThat(RestartServerCommand.outdated(mixed)).containsExactly("a1");
+    assertThat(RestartServerCommand.outdatedServers(mixed)).containsExactly("a1");
     assertThat(StatusCommand.text(mixed)).doesNotContain(finish);
   }
 
@@ -260,7 +263,7 @@ class StatusTextTest {
             Optional.of(300L),
             NO_TEXT,
             Optional.of(
-                new ServerDisk(
+                new ServerDiskUsage(
                     "a0", 15L << 30, 20L << 30, Optional.empty(), Optional.empty(), NO_TEXT)),
             Map.of(),
             Optional.empty(),
@@ -280,7 +283,7 @@ class StatusTextTest {
 
   @Test
   void eachServerOnTheDataPathHasALine() {
-    assertThat(HopsText.lines(hops(State.UP)))
+    assertThat(PipelineFormatter.lines(hops(State.UP)))
         .containsExactly(
             "s0:       sends the log to p0, 2.0 KiB not sent yet, 2 s behind, 4.0 KiB not yet confirmed by all archives",
             "p0:       2 diffs (4.0 KiB); a0 lacks 2, 1 min 5 s behind, failing since " + SHOWN,
@@ -295,15 +298,15 @@ class StatusTextTest {
   private static final VolumeSettings SETTINGS =
       new VolumeSettings(
           List.of("p1", "p0"),
-          ReleaseOn.ARCHIVE,
+          LogReleasePolicy.ARCHIVE,
           Compression.parse("zstd:3"),
           0,
           5 << 20,
           90,
-          OnLogFull.BLOCK);
+          LogFullPolicy.BLOCK);
 
-  private static final ServerDisk DISK =
-      new ServerDisk(
+  private static final ServerDiskUsage DISK =
+      new ServerDiskUsage(
           "a0",
           3L << 30,
           20L << 30,
@@ -313,7 +316,7 @@ class StatusTextTest {
 
   private static String shown(Optional<List<Point>> points, Optional<Integer> count) {
     return VolumeCommands.Show.text(
-        new VolumeClient.Shown(
+        new VolumeClient.VolumeDetails(
             volume(State.UP), Optional.of(SETTINGS), points, count, List.of(DISK)));
   }
 
@@ -321,7 +324,8 @@ class StatusTextTest {
   void aLongPointListShowsTheNewestAndTheTotal() {
     Instant time = Instant.parse("2026-11-21T03:00:00Z");
     List<Point> points =
-        List.of(new Point(7, time, Optional.empty(), true, 4096, 10, Point.Proof.FROZEN));
+        List.of(
+            new Point(7, time, Optional.empty(), true, 4096, 10, Point.ConsistencyProof.FROZEN));
     assertThat(shown(Optional.of(points), Optional.of(31)))
         .endsWith("the newest 1 of 31 points; to see all: backstay point list vol0");
     assertThat(shown(Optional.of(points), Optional.of(1))).endsWith("4.0 KiB  10 B");
@@ -336,13 +340,14 @@ class StatusTextTest {
 
   @Test
   void everyFieldOfAVolumeIsInTheSchemas() {
-    assertThat(Schema.of("status").misfits(Cbor.json().valueToTree(report(State.UP)))).isEmpty();
-    JsonNode list = Cbor.json().valueToTree(List.of(volume(State.UP)));
+    assertThat(Schema.of("status").misfits(Cbor.jsonMapper().valueToTree(report(State.UP))))
+        .isEmpty();
+    JsonNode list = Cbor.jsonMapper().valueToTree(List.of(volume(State.UP)));
     assertThat(Schema.of("volume-list").misfits(list)).isEmpty();
     JsonNode shown =
-        Cbor.json()
+        Cbor.jsonMapper()
             .valueToTree(
-                new VolumeClient.Shown(
+                new VolumeClient.VolumeDetails(
                     volume(State.UNKNOWN),
                     Optional.of(SETTINGS),
                     Optional.of(List.of()),

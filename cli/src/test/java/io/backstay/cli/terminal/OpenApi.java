@@ -31,7 +31,7 @@ final class OpenApi {
   }
 
   private ObjectNode document(List<Route> routes) {
-    ObjectNode document = Cbor.json().createObjectNode().put("openapi", "3.1.0");
+    ObjectNode document = Cbor.jsonMapper().createObjectNode().put("openapi", "3.1.0");
     document
         .putObject("info")
         .put("title", "Backstay")
@@ -49,7 +49,7 @@ final class OpenApi {
     ObjectNode components = document.putObject("components");
     components
         .putObject("securitySchemes")
-        .putObject("pass")
+        .putObject("token")
         .put("type", "http")
         .put("scheme", "bearer")
         .put("description", "A token from 'backstay group token add', or from POST /session.");
@@ -64,13 +64,13 @@ final class OpenApi {
   }
 
   private ObjectNode operation(Route route) {
-    ObjectNode operation = Cbor.json().createObjectNode();
+    ObjectNode operation = Cbor.jsonMapper().createObjectNode();
     operation
         .put("operationId", id(route))
         .put("summary", route.summary())
         .put("description", access(route));
     ArrayNode security = operation.putArray("security");
-    if (route.access() != Route.Access.NOTHING) security.addObject().putArray("pass");
+    if (route.access() != Route.Access.ANONYMOUS) security.addObject().putArray("token");
 
     ArrayNode parameters = operation.putArray("parameters");
     if (route.path().contains("{volume}"))
@@ -103,15 +103,15 @@ final class OpenApi {
   }
 
   private static String access(Route route) {
-    if (route.access() == Route.Access.NOTHING) return "Requires no token.";
+    if (route.access() == Route.Access.ANONYMOUS) return "Requires no token.";
     String right =
         route
             .access()
             .right()
-            .map(one -> "the right '%s'".formatted(one.word()))
+            .map(one -> "the right '%s'".formatted(one.externalName()))
             .orElse("any pass");
     if (route.path().contains("{volume}")) return "Requires %s for the volume.".formatted(right);
-    if (route.access() == Route.Access.ANY_PASS) return "Requires any pass.";
+    if (route.access() == Route.Access.ANY_TOKEN) return "Requires any pass.";
     return route.filtersVolumes()
         ? "Requires %s. The answer is limited to the volumes of the pass.".formatted(right)
         : "Requires %s for all volumes.".formatted(right);
@@ -128,7 +128,7 @@ final class OpenApi {
   }
 
   private static ObjectNode form(Route route) {
-    ObjectNode form = Cbor.json().createObjectNode().put("type", "object");
+    ObjectNode form = Cbor.jsonMapper().createObjectNode().put("type", "object");
     ObjectNode fields = form.putObject("properties");
     fields.set(
         "token", string().put("description", "required unless the header Authorization is sent"));
@@ -146,7 +146,7 @@ final class OpenApi {
           content(
               responses.putObject("200").put("description", "An attachment"),
               result,
-              Cbor.json().createObjectNode());
+              Cbor.jsonMapper().createObjectNode());
       case EVENTS ->
           content(
               responses
@@ -167,7 +167,7 @@ final class OpenApi {
   }
 
   private static ObjectNode string() {
-    return Cbor.json().createObjectNode().put("type", "string");
+    return Cbor.jsonMapper().createObjectNode().put("type", "string");
   }
 
   private ObjectNode reference(String name) {
@@ -180,6 +180,6 @@ final class OpenApi {
       for (JsonNode part : schema.findParents("$ref"))
         ((ObjectNode) part).setAll(reference(part.get("$ref").asText().replace(".json", "")));
     }
-    return Cbor.json().createObjectNode().put("$ref", "#/components/schemas/" + name);
+    return Cbor.jsonMapper().createObjectNode().put("$ref", "#/components/schemas/" + name);
   }
 }

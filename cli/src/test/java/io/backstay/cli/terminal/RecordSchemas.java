@@ -33,9 +33,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Generates the schema of what {@link Cbor#json} writes for a record. A field can be null if it is
- * an {@code Optional}, a boxed primitive or {@link Nullable}; {@code JsonInclude} says whether it
- * is left out instead. The schemas allow unknown fields, because a later release may add some.
+ * Generates the schema of what {@link Cbor#jsonMapper} writes for a record. A field can be null if
+ * it is an {@code Optional}, a boxed primitive or {@link Nullable}; {@code JsonInclude} says
+ * whether it is left out instead. The schemas allow unknown fields, because a later release may add
+ * some.
  */
 final class RecordSchemas {
   /** Stands for an answer that is one of two types. */
@@ -52,7 +53,7 @@ final class RecordSchemas {
   }
 
   ObjectNode of(JavaType type, String title) {
-    ObjectNode schema = Cbor.json().createObjectNode();
+    ObjectNode schema = Cbor.jsonMapper().createObjectNode();
     schema.put("$schema", SchemaVersion.DRAFT_2020_12.getIdentifier()).put("title", title);
     if (!type.hasGenericTypes())
       javadocs.summary(type.getRawClass()).ifPresent(text -> schema.put("description", text));
@@ -62,7 +63,7 @@ final class RecordSchemas {
   private SchemaGenerator generator(Class<?> root) {
     SchemaGeneratorConfigBuilder config =
         new SchemaGeneratorConfigBuilder(
-                Cbor.json().copy(), SchemaVersion.DRAFT_2020_12, OptionPreset.PLAIN_JSON)
+                Cbor.jsonMapper().copy(), SchemaVersion.DRAFT_2020_12, OptionPreset.PLAIN_JSON)
             .with(
                 Option.INLINE_ALL_SCHEMAS,
                 Option.MAP_VALUES_AS_ADDITIONAL_PROPERTIES,
@@ -131,18 +132,20 @@ final class RecordSchemas {
   private CustomDefinition special(
       ResolvedType type, Class<?> root, SchemaGenerationContext context) {
     Class<?> raw = type.getErasedType();
-    ObjectNode schema = Cbor.json().createObjectNode();
+    ObjectNode schema = Cbor.jsonMapper().createObjectNode();
     AnnotatedMember value =
-        Cbor.json()
+        Cbor.jsonMapper()
             .getSerializationConfig()
-            .introspect(Cbor.json().constructType(raw))
+            .introspect(Cbor.jsonMapper().constructType(raw))
             .findJsonValueAccessor();
     if (parts.containsKey(raw) && raw != root) schema.put("$ref", parts.get(raw));
     else if (raw == Either.class) {
       ArrayNode cases = schema.putArray("anyOf");
       type.getTypeParameters().forEach(one -> cases.add(context.createDefinitionReference(one)));
     } else if (raw.isEnum())
-      schema.put("type", "string").set("enum", Cbor.json().valueToTree(raw.getEnumConstants()));
+      schema
+          .put("type", "string")
+          .set("enum", Cbor.jsonMapper().valueToTree(raw.getEnumConstants()));
     else if (value != null)
       return inline(context.createDefinition(context.getTypeContext().resolve(value.getRawType())));
     else if (raw == Duration.class) schema.put("type", "string").put("format", "duration");

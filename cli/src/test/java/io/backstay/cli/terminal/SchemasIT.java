@@ -9,8 +9,8 @@ import com.fasterxml.jackson.core.util.Separators;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.client.run.Completed;
-import io.backstay.gateway.api.Api;
+import io.backstay.client.run.CompletedRun;
+import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
@@ -53,13 +53,13 @@ class SchemasIT {
   private static final Map<String, Class<?>> WRAPPERS =
       Map.of(
           "List", List.class,
-          "Completed", Completed.class,
+          "Completed", CompletedRun.class,
           "Either", RecordSchemas.Either.class,
           "WithPacks", WithPacks.class,
           "WithRecords", WithRecords.class);
 
   /**
-   * What {@code InspectOutput} streams for a log.
+   * What {@code InspectPrinter} streams for a log.
    *
    * @param packs only with {@code --records}
    */
@@ -67,7 +67,7 @@ class SchemasIT {
       @JsonInclude(JsonInclude.Include.NON_NULL) List<P> packs, @JsonUnwrapped R report) {}
 
   /**
-   * What {@code InspectOutput} streams for a wdiff.
+   * What {@code InspectPrinter} streams for a wdiff.
    *
    * @param records only with {@code --records}
    */
@@ -99,7 +99,7 @@ class SchemasIT {
 
     for (Row row : rows)
       assertCurrent(Schema.directory().resolve(row.file()), made.get(row.name()));
-    assertCurrent(OPEN_API, OpenApi.of(Api.ROUTES, made));
+    assertCurrent(OPEN_API, OpenApi.of(ApiRoutes.ROUTES, made));
   }
 
   private static void assertCurrent(Path file, JsonNode made) throws IOException {
@@ -111,7 +111,7 @@ class SchemasIT {
   @Test
   void aRouteThatMirrorsACommandHasItsSchema() {
     Pattern sameAs = Pattern.compile("The same as 'backstay ([a-z ]+)'.*");
-    for (Route route : Api.ROUTES) {
+    for (Route route : ApiRoutes.ROUTES) {
       Matcher command = sameAs.matcher(route.summary());
       if (command.matches())
         assertThat(route.result()).as(route.path()).isEqualTo(command.group(1).replace(' ', '-'));
@@ -140,7 +140,7 @@ class SchemasIT {
         Pattern.compile("[\\w.]+")
             .matcher(type)
             .replaceAll(name -> Matcher.quoteReplacement(binaryName(name.group())));
-    return Cbor.json().getTypeFactory().constructFromCanonical(canonical);
+    return Cbor.jsonMapper().getTypeFactory().constructFromCanonical(canonical);
   }
 
   private static String binaryName(String name) {
@@ -154,6 +154,6 @@ class SchemasIT {
             .withObjectFieldValueSpacing(Separators.Spacing.AFTER)
             .withObjectEmptySeparator("");
     DefaultPrettyPrinter printer = new DefaultPrettyPrinter(separators);
-    return Cbor.json().writer(printer).writeValueAsString(schema) + "\n";
+    return Cbor.jsonMapper().writer(printer).writeValueAsString(schema) + "\n";
   }
 }

@@ -10,12 +10,12 @@ import java.nio.charset.StandardCharsets;
  * @param origin such as "http://127.0.0.1:8233"
  */
 public record TemporalLinks(String origin, String namespace) {
-  String to(String workflowId, String runId) {
+  String runUrl(String workflowId, String runId) {
     return "%s/open#namespace=%s&workflow=%s&run=%s"
-        .formatted(origin, encoded(namespace), encoded(workflowId), encoded(runId));
+        .formatted(origin, encode(namespace), encode(workflowId), encode(runId));
   }
 
-  private static String encoded(String text) {
+  private static String encode(String text) {
     return URLEncoder.encode(text, StandardCharsets.UTF_8);
   }
 }

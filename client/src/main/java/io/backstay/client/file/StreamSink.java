@@ -1,9 +1,9 @@
 package io.backstay.client.file;
 
 import io.backstay.files.FileSink;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -15,10 +15,10 @@ abstract class StreamSink implements FileSink {
   abstract void write(byte[] bytes, int length) throws IOException;
 
   /** Called only if the archive has confirmed that the copy is complete. */
-  abstract void finish() throws RefusedException, IOException;
+  abstract void finish() throws BackstayException, IOException;
 
   @Override
-  public void bytes(ByteBuffer bytes) throws IOException {
+  public void write(ByteBuffer bytes) throws IOException {
     while (bytes.hasRemaining()) {
       int length = Math.min(buffer.length, bytes.remaining());
       bytes.get(buffer, 0, length);
@@ -27,20 +27,20 @@ abstract class StreamSink implements FileSink {
   }
 
   @Override
-  public void zeroes(long lengthBytes) throws IOException {
+  public void writeZeroes(long lengthBytes) throws IOException {
     Arrays.fill(buffer, 0, (int) Math.min(lengthBytes, buffer.length), (byte) 0);
     for (long left = lengthBytes; left > 0; left -= buffer.length)
       write(buffer, (int) Math.min(left, buffer.length));
   }
 
   @Override
-  public void startOver() throws RefusedException {
-    throw incomplete("a file is damaged");
+  public void restart() throws BackstayException {
+    throw incompleteError("a file is damaged");
   }
 
-  static RefusedException incomplete(String problem) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.CORRUPT, "the download would be incomplete")
+  static BackstayException incompleteError(String problem) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.CORRUPT, "the download would be incomplete")
             .found(problem)
             .next("to copy whatever can be read: backstay file get"));
   }

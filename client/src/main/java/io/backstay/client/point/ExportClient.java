@@ -1,20 +1,20 @@
 package io.backstay.client.point;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.ServerAnswers;
-import io.backstay.client.connection.VolumeRecords;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.wire.Command;
-import io.backstay.wire.ExportFacts;
+import io.backstay.wire.ExportInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -22,9 +22,9 @@ import java.util.Optional;
 
 /** Exports: restore points that an archive serves over NBD, without copying them. */
 public final class ExportClient {
-  private final Servers servers;
+  private final ServerRpc servers;
 
-  public ExportClient(Connection connection) {
+  public ExportClient(ClientConnection connection) {
     this.servers = connection.servers();
   }
 
@@ -35,7 +35,7 @@ public final class ExportClient {
    * @param gapSeconds time from the point to the requested time (rule M4); empty if no time was
    *     requested
    */
-  public record Opened(
+  public record OpenResult(
       String volume,
       long gid,
       String name,
@@ -45,15 +45,15 @@ public final class ExportClient {
       String archive,
       String host,
       Optional<Double> gapSeconds,
-      Optional<ChosenPoint.Evidence> gapEvidence,
-      Optional<String> trouble) {}
+      Optional<ChosenPoint.GapEvidence> gapEvidence,
+      Optional<String> error) {}
 
   /**
    * An open export.
    *
    * @param clients connected NBD clients
    */
-  public record Open(
+  public record ExportSummary(
       String archive,
       String name,
       String volume,
@@ -61,26 +61,26 @@ public final class ExportClient {
       boolean writable,
       Optional<String> nbdUri,
       Instant since,
-      Optional<String> trouble,
+      Optional<String> error,
       List<String> clients) {
-    static Open of(String archive, ExportFacts facts) {
-      return new Open(
+    static ExportSummary of(String archive, ExportInfo info) {
+      return new ExportSummary(
           archive,
-          facts.name(),
-          facts.volume(),
-          facts.gid(),
-          facts.writable(),
-          facts.nbdUri(),
-          facts.since(),
-          facts.trouble(),
-          facts.clients());
+          info.name(),
+          info.volume(),
+          info.gid(),
+          info.writable(),
+          info.nbdUri(),
+          info.since(),
+          info.error(),
+          info.clients());
     }
   }
 
   /** The default name of an export. The same request always gets the same name. */
-  static String nameOf(String volume, long gid, boolean writable) {
+  static String defaultName(String volume, long gid, boolean writable) {
     String end = "-%d%s".formatted(gid, writable ? "-rw" : "");
-    return Names.shortened(volume, Names.CHARACTERS_MAX - end.length()) + end;
+    return Names.shorten(volume, Names.CHARACTERS_MAX - end.length()) + end;
   }
 
   /**
@@ -89,25 +89,25 @@ public final class ExportClient {
    * @param name null for the default, NAME-GID or NAME-GID-rw
    * @param writable whether clients may write; writes never change the point
    */
-  public Opened open(FoundPoint point, String name, boolean writable)
-      throws RefusedException, IOException, InterruptedException {
-    String called = name == null ? nameOf(point.volume(), point.gid(), writable) : name;
+  public OpenResult open(LocatedPoint point, String name, boolean writable)
+      throws BackstayException, IOException, InterruptedException {
+    String called = name == null ? defaultName(point.volume(), point.gid(), writable) : name;
     var request = new Command.OpenExport(point.volume(), point.gid(), called, writable);
     String archive = point.archive();
     ChosenPoint chosen = point.chosen();
-    ExportFacts facts = servers.ask(archive, request, Reply.Exports.class).exports().getFirst();
-    return new Opened(
-        facts.volume(),
-        facts.gid(),
-        facts.name(),
-        facts.writable(),
-        facts.nbdUri(),
+    ExportInfo info = servers.query(archive, request, Reply.Exports.class).exports().getFirst();
+    return new OpenResult(
+        info.volume(),
+        info.gid(),
+        info.name(),
+        info.writable(),
+        info.nbdUri(),
         chosen.point().time(),
         archive,
-        servers.catalog().server(archive).map(ServerRecord::node).orElse(""),
+        servers.catalog().server(archive).map(ServerRecord::host).orElse(""),
         chosen.gap().map(ChosenPoint.Gap::seconds),
         chosen.gap().map(ChosenPoint.Gap::evidence),
-        facts.trouble());
+        info.error());
   }
 
   /**
@@ -116,59 +116,63 @@ public final class ExportClient {
    * @param volume empty for all volumes
    * @param archive null for all archives, including those no longer assigned to the volume
    */
-  public Partial<List<Open>> list(Optional<String> volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    if (volume.isPresent()) VolumeRecords.find(servers, volume.get());
-    var answers =
-        ask(archive, volume).orRefused("list the exports of " + volume.orElse("the group"));
-    return answers.partial(all(answers));
+  public PartialResult<List<ExportSummary>> list(Optional<String> volume, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    if (volume.isPresent()) VolumeLookup.find(servers, volume.get());
+    var replies =
+        queryArchives(archive, volume)
+            .requireAnySuccess("list the exports of " + volume.orElse("the group"));
+    return replies.toPartialResult(all(replies));
   }
 
-  private ServerAnswers<Reply.Exports> ask(String archive, Optional<String> volume)
+  private FanOutResult<Reply.Exports> queryArchives(String archive, Optional<String> volume)
       throws IOException, InterruptedException {
     List<String> archives =
-        archive == null ? ServerAnswers.names(servers, Role.ARCHIVE) : List.of(archive);
-    return ServerAnswers.ask(
+        archive == null ? FanOutResult.serverNames(servers, Role.ARCHIVE) : List.of(archive);
+    return FanOutResult.callAll(
         servers, archives, new Command.ListExports(volume), Reply.Exports.class);
   }
 
-  private static List<Open> all(ServerAnswers<Reply.Exports> answered) {
-    return answered.answers().entrySet().stream()
-        .flatMap(answer ->
-            answer.getValue().exports().stream().map(facts -> Open.of(answer.getKey(), facts)))
+  private static List<ExportSummary> all(FanOutResult<Reply.Exports> answered) {
+    return answered.replies().entrySet().stream()
+        .flatMap(reply ->
+            reply.getValue().exports().stream().map(info -> ExportSummary.of(reply.getKey(), info)))
         .toList();
   }
 
   /**
-   * @throws RefusedException {@code not-found}, or {@code unreachable} if the export may be on an
+   * @throws BackstayException {@code not-found}, or {@code unreachable} if the export may be on an
    *     archive that did not respond
    */
-  public Open find(String volume, String name, String archive)
-      throws RefusedException, IOException, InterruptedException {
+  public ExportSummary find(String volume, String name, String archive)
+      throws BackstayException, IOException, InterruptedException {
     String attempted = "find the export %s of %s".formatted(name, volume);
-    ServerAnswers<Reply.Exports> answered = ask(archive, Optional.of(volume)).orRefused(attempted);
-    Optional<Open> found =
-        all(answered).stream().filter(open -> open.name().equals(name)).findFirst();
+    FanOutResult<Reply.Exports> answered =
+        queryArchives(archive, Optional.of(volume)).requireAnySuccess(attempted);
+    Optional<ExportSummary> found =
+        all(answered).stream()
+            .filter(exportSummary -> exportSummary.name().equals(name))
+            .findFirst();
     if (found.isPresent()) return found.get();
-    throw new RefusedException(
-        Refusal.of(
-                answered.notDone().stream()
-                    .map(ServerAnswers.NotDone::code)
+    throw new BackstayException(
+        ErrorInfo.of(
+                answered.failures().stream()
+                    .map(FanOutResult.ServerFailure::code)
                     .findFirst()
-                    .orElse(RefusalCode.NOT_FOUND),
+                    .orElse(ErrorCode.NOT_FOUND),
                 "%s has no export '%s'%s"
                     .formatted(
                         volume,
                         name,
-                        answered.notDone().isEmpty() ? "" : " on any archive that responded"))
+                        answered.failures().isEmpty() ? "" : " on any archive that responded"))
             .attempted(attempted)
-            .found(all(answered).stream().map(Open::name).toList().toString())
+            .found(all(answered).stream().map(ExportSummary::name).toList().toString())
             .next("backstay export list %s".formatted(volume)));
   }
 
   /** Disconnects an export's clients and discards their writes. */
   public void close(String archive, String volume, String name)
-      throws RefusedException, IOException, InterruptedException {
-    servers.tell(archive, new Command.CloseExport(volume, name));
+      throws BackstayException, IOException, InterruptedException {
+    servers.send(archive, new Command.CloseExport(volume, name));
   }
 }

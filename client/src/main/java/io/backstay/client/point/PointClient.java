@@ -1,26 +1,26 @@
 package io.backstay.client.point;
 
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.ServerAnswers;
-import io.backstay.client.connection.VolumeRecords;
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.model.BackstayException;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Timeline;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.BucketChoice;
+import io.backstay.policy.ArchiveSelector;
+import io.backstay.policy.BucketResolver;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointChoice;
-import io.backstay.seam.Time;
+import io.backstay.policy.PointFinder;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.wire.ServerRpc;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
 import java.io.IOException;
 import java.time.Duration;
@@ -37,39 +37,40 @@ import java.util.Optional;
  * methods refuse an unknown volume with {@code unknown-volume}.
  */
 public final class PointClient {
-  private final Servers servers;
-  private final Time time;
+  private final ServerRpc servers;
+  private final Env env;
 
-  public PointClient(Servers servers, Time time) {
+  public PointClient(ServerRpc servers, Env env) {
     this.servers = servers;
-    this.time = time;
+    this.env = env;
   }
 
   /** Opens a paged listing of a volume's points at one archive. */
-  public ArchivePoints of(String volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    return ArchivePoints.of(servers, VolumeRecords.find(servers, volume), archive);
+  public PointBrowser browse(String volume, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    return PointBrowser.of(servers, VolumeLookup.find(servers, volume), archive);
   }
 
-  /** Like {@link #of}, but the name may also be that of a bucket. */
-  public ArchivePoints ofCopy(String volume, String name)
-      throws RefusedException, IOException, InterruptedException {
-    return ArchivePoints.ofCopy(servers, VolumeRecords.find(servers, volume), name);
+  /** Like {@link #browse}, but the name may also be that of a bucket. */
+  public PointBrowser browseArchiveOrBucket(String volume, String name)
+      throws BackstayException, IOException, InterruptedException {
+    return PointBrowser.ofArchiveOrBucket(servers, VolumeLookup.find(servers, volume), name);
   }
 
-  /** Like {@link #of}, but if the primary archive is unreachable, another one is chosen. */
-  public ArchivePoints reachable(String volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    if (archive != null) return of(volume, archive);
+  /** Like {@link #browse}, but if the primary archive is unreachable, another one is chosen. */
+  public PointBrowser browseReachable(String volume, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    if (archive != null) return browse(volume, archive);
     // For any point but the newest, a restore prefers the primary archive.
-    WhichPoint any = new WhichPoint(0L, null, null, null);
-    return of(
+    PointSelector any = new PointSelector(0L, null, null, null);
+    return browse(
         volume,
-        ArchivePoints.source(servers, VolumeRecords.find(servers, volume), null, any).archive());
+        PointBrowser.chooseSource(servers, VolumeLookup.find(servers, volume), null, any)
+            .archive());
   }
 
   /**
-   * Summarises the points in a span of time, at the archive that {@link #reachable} chooses.
+   * Summarises the points in a span of time, at the archive that {@link #browseReachable} chooses.
    *
    * @param from empty for the oldest point
    * @param to exclusive; empty for now
@@ -77,48 +78,50 @@ public final class PointClient {
    */
   public Timeline timeline(
       String volume, Optional<Instant> from, Optional<Instant> to, int steps, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    Duration maxGap = PointChoice.maxGap(VolumeRecords.find(servers, volume));
-    Command sum = new Command.SumUpPoints(volume, from, to, steps, maxGap);
-    return servers.ask(reachable(volume, archive).archive(), sum, Reply.SummedUp.class).timeline();
+      throws BackstayException, IOException, InterruptedException {
+    Duration maxGap = PointFinder.defaultMaxGap(VolumeLookup.find(servers, volume));
+    Command sum = new Command.SummarizePoints(volume, from, to, steps, maxGap);
+    return servers
+        .query(browseReachable(volume, archive).archive(), sum, Reply.PointTimeline.class)
+        .timeline();
   }
 
   /** Outlines the last 48 hours of all volumes. Waits only a few seconds for the archives. */
   public RecentHistory recentHistory() throws IOException, InterruptedException {
-    return RecentHistory.ask(servers, time);
+    return RecentHistory.query(servers, env);
   }
 
   /**
    * Finds a point as a restore would. If the primary archive is unreachable or behind, another one
    * is chosen.
    *
-   * @throws RefusedException {@code point-not-found} if there is no such point
+   * @throws BackstayException {@code point-not-found} if there is no such point
    */
-  public FoundPoint find(String volume, WhichPoint which, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    return FoundPoint.of(servers, VolumeRecords.find(servers, volume), which, archive);
+  public LocatedPoint find(String volume, PointSelector which, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    return LocatedPoint.of(servers, VolumeLookup.find(servers, volume), which, archive);
   }
 
   /** Like {@link #find}, but also returns the previous and the next point. */
-  public PointInContext findInContext(String volume, WhichPoint which, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    FoundPoint found = find(volume, which, archive);
-    ArchivePoints points = new ArchivePoints(servers, found.archive(), found.volume());
+  public PointWithNeighbours findWithNeighbours(String volume, PointSelector which, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    LocatedPoint found = find(volume, which, archive);
+    PointBrowser points = new PointBrowser(servers, found.archive(), found.volume());
     Optional<ChosenPoint.Gap> gap = found.chosen().gap();
-    return new PointInContext(
+    return new PointWithNeighbours(
         found.archive(),
         found.chosen().point(),
         gap.map(ChosenPoint.Gap::seconds).orElse(0.0),
         gap.map(ChosenPoint.Gap::evidence),
-        points.before(found.gid(), 1).stream().findFirst(),
-        points.after(found.gid(), 1).stream().findFirst());
+        points.listBefore(found.gid(), 1).stream().findFirst(),
+        points.listAfter(found.gid(), 1).stream().findFirst());
   }
 
   /** Like {@link #find}, but searches only the given archive. */
-  public ChosenPoint findAt(String volume, WhichPoint which, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
-    return ArchivePoints.of(servers, record, archive).choose(which.wanted(record));
+  public ChosenPoint findInArchive(String volume, PointSelector which, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = VolumeLookup.find(servers, volume);
+    return PointBrowser.of(servers, record, archive).choose(which.toQuery(record));
   }
 
   /**
@@ -126,23 +129,27 @@ public final class PointClient {
    *
    * @return empty if the name is null or that of a server
    */
-  public Optional<Point> findInBucket(String volume, WhichPoint which, String name)
-      throws RefusedException, IOException, InterruptedException {
-    if (name == null || !BucketChoice.mayBeBucket(servers.catalog(), name)) return Optional.empty();
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+  public Optional<Point> findInBucket(String volume, PointSelector which, String name)
+      throws BackstayException, IOException, InterruptedException {
+    if (name == null || !BucketResolver.mayBeBucket(servers.catalog(), name))
+      return Optional.empty();
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     return Optional.of(
-        ArchivePoints.ofCopy(servers, record, name).choose(which.wanted(record)).point());
+        PointBrowser.ofArchiveOrBucket(servers, record, name)
+            .choose(which.toQuery(record))
+            .point());
   }
 
   /** Which point would be restored, and what is at the target now. */
-  public RestoreEffect previewRestore(String volume, WhichPoint which, String archive, Place target)
-      throws RefusedException, IOException, InterruptedException {
-    return RestoreEffect.of(servers, volume, which, archive, target);
+  public RestorePreview previewRestore(
+      String volume, PointSelector which, String archive, HostPath target)
+      throws BackstayException, IOException, InterruptedException {
+    return RestorePreview.of(servers, volume, which, archive, target);
   }
 
   /** Which point would replace the content of the volume, and what would be lost. */
-  public InPlaceEffect previewRestore(RestoreSourceWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
+  public InPlaceRestorePreview previewRestore(RestoreSourceWorkflow.Input input)
+      throws BackstayException, IOException, InterruptedException {
     return previewRestore(input, Optional.empty());
   }
 
@@ -151,10 +158,11 @@ public final class PointClient {
    *
    * @param remounted a mount of the volume that is no obstacle, because the caller will unmount it
    */
-  public InPlaceEffect previewRestore(RestoreSourceWorkflow.Input input, Optional<String> remounted)
-      throws RefusedException, IOException, InterruptedException {
-    WhichPoint which = new WhichPoint(input.gid(), input.at(), input.label(), input.maxGap());
-    return InPlaceEffect.of(
+  public InPlaceRestorePreview previewRestore(
+      RestoreSourceWorkflow.Input input, Optional<String> remounted)
+      throws BackstayException, IOException, InterruptedException {
+    PointSelector which = new PointSelector(input.gid(), input.at(), input.label(), input.maxGap());
+    return InPlaceRestorePreview.of(
         servers,
         input.volume(),
         which,
@@ -170,11 +178,11 @@ public final class PointClient {
    * @param listFrom gid at which the preview rows start
    */
   public RemovalPreview previewRemoval(String volume, String archive, Work work, long listFrom)
-      throws RefusedException, IOException, InterruptedException {
-    return RemovalPreview.ask(
+      throws BackstayException, IOException, InterruptedException {
+    return RemovalPreview.query(
         servers,
         volume,
-        of(volume, archive).archive(),
+        browse(volume, archive).archive(),
         new Command.PlanRemoval(volume, work, listFrom));
   }
 
@@ -183,45 +191,45 @@ public final class PointClient {
    *
    * @param archive null for all archives of the volume
    */
-  public Kept keep(String volume, long gid, boolean kept, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+  public KeepResult setKept(String volume, long gid, boolean kept, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     String verb = kept ? "enable" : "disable";
-    ArchiveChoice.requireLog(record, verb + " a snapshot of");
-    List<String> archives = archive == null ? record.copies() : List.of(archive);
-    var answers =
-        ServerAnswers.ask(
+    ArchiveSelector.requireLog(record, verb + " a snapshot of");
+    List<String> archives = archive == null ? record.allArchives() : List.of(archive);
+    var replies =
+        FanOutResult.callAll(
                 servers, archives, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class)
-            .orRefused("%s snapshot %d of %s".formatted(verb, gid, volume));
-    return new Kept(volume, gid, kept, answers.done(), answers.notDone());
+            .requireAnySuccess("%s snapshot %d of %s".formatted(verb, gid, volume));
+    return new KeepResult(volume, gid, kept, replies.succeededServers(), replies.failures());
   }
 
   /** Recovers a point that was deleted within the last 7 days. */
-  public Undeleted undelete(String volume, long gid)
-      throws RefusedException, IOException, InterruptedException {
-    String archive = VolumeRecords.find(servers, volume).primary();
-    servers.tell(archive, new Command.UndeletePoint(volume, gid));
-    return new Undeleted(volume, gid, archive);
+  public UndeleteResult undelete(String volume, long gid)
+      throws BackstayException, IOException, InterruptedException {
+    String archive = VolumeLookup.find(servers, volume).primary();
+    servers.send(archive, new Command.UndeletePoint(volume, gid));
+    return new UndeleteResult(volume, gid, archive);
   }
 
   /** The restore drill results stored at the archives, oldest first. */
-  public Partial<List<DrillResult>> drills() throws IOException, InterruptedException {
-    var answers =
-        ServerAnswers.ask(
+  public PartialResult<List<DrillResult>> drillResults() throws IOException, InterruptedException {
+    var replies =
+        FanOutResult.callAll(
             servers,
-            ServerAnswers.names(servers, Role.ARCHIVE),
-            new Command.ListOperations(Command.ListOperations.Which.DRILLS),
+            FanOutResult.serverNames(servers, Role.ARCHIVE),
+            new Command.ListOperations(Command.ListOperations.Filter.DRILLS),
             Reply.Operations.class);
-    return answers.partial(
-        answers.answers().values().stream()
-            .flatMap(answer -> answer.reports().stream())
+    return replies.toPartialResult(
+        replies.replies().values().stream()
+            .flatMap(reply -> reply.reports().stream())
             .flatMap(report -> DrillResult.of(report).stream())
             .sorted(Comparator.comparing(DrillResult::time))
             .toList());
   }
 
   /** A point that was undeleted. */
-  public record Undeleted(String volume, long gid, String archive) {}
+  public record UndeleteResult(String volume, long gid, String archive) {}
 
   /**
    * The result of changing a point's protection from merges.
@@ -229,12 +237,12 @@ public final class PointClient {
    * @param archives the archives that have stored the change
    * @param notDone servers that failed; if there are any, the exit code is 3
    */
-  public record Kept(
+  public record KeepResult(
       String volume,
       long gid,
       boolean kept,
       List<String> archives,
-      List<ServerAnswers.NotDone> notDone) {}
+      List<FanOutResult.ServerFailure> notDone) {}
 
   /**
    * A restore drill that succeeded.
@@ -248,7 +256,7 @@ public final class PointClient {
       Instant time,
       String volume,
       String archive,
-      String machine,
+      String host,
       long gid,
       double ageSeconds,
       double recoverySeconds,
@@ -262,7 +270,7 @@ public final class PointClient {
                   report.started(),
                   report.volume(),
                   drilled.bucket().orElse(report.server()),
-                  drilled.machine(),
+                  drilled.host(),
                   drilled.gid(),
                   drilled.ageSeconds(),
                   drilled.seconds(),

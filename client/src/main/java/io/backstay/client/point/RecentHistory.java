@@ -1,14 +1,14 @@
 package io.backstay.client.point;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -33,33 +33,33 @@ import org.slf4j.LoggerFactory;
 public record RecentHistory(Instant from, Instant to, Map<String, String> volumes) {
   private static final Logger LOG = LoggerFactory.getLogger(RecentHistory.class);
   private static final Duration SPAN = Duration.ofHours(48);
-  private static final Duration WAIT = Duration.ofSeconds(3);
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   /** Asks all archives at once. For each volume, the primary archive's answer is preferred. */
-  static RecentHistory ask(Servers servers, Time time) throws IOException, InterruptedException {
+  static RecentHistory query(ServerRpc servers, Env env) throws IOException, InterruptedException {
     CatalogView catalog = servers.catalog();
-    Instant now = time.now();
+    Instant now = env.now();
     var command = new Command.OutlinePoints(now.minus(SPAN), now);
-    Map<String, Map<String, String>> answers = new ConcurrentHashMap<>();
-    List<Runnable> questions = new ArrayList<>();
+    Map<String, Map<String, String>> replies = new ConcurrentHashMap<>();
+    List<Runnable> queries = new ArrayList<>();
     for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
-      questions.add(() -> answers.put(archive.name(), outlines(servers, archive.name(), command)));
-    time.forkAll("history", questions).await(WAIT);
+      queries.add(() -> replies.put(archive.name(), outlines(servers, archive.name(), command)));
+    env.forkAll("history", queries).await(TIMEOUT);
 
     Map<String, String> volumes = new TreeMap<>();
-    for (ProtectionRecord record : catalog.volumes().values())
-      Stream.concat(Stream.of(record.primary()), record.copies().stream())
-          .map(archive -> answers.getOrDefault(archive, Map.of()).get(record.volume()))
+    for (VolumeRecord record : catalog.volumes().values())
+      Stream.concat(Stream.of(record.primary()), record.allArchives().stream())
+          .map(archive -> replies.getOrDefault(archive, Map.of()).get(record.volume()))
           .filter(Objects::nonNull)
           .findFirst()
           .ifPresent(outline -> volumes.put(record.volume(), outline));
     return new RecentHistory(command.from(), command.to(), volumes);
   }
 
-  private static Map<String, String> outlines(Servers servers, String archive, Command command) {
+  private static Map<String, String> outlines(ServerRpc servers, String archive, Command command) {
     try {
-      return servers.ask(archive, command, Reply.Outlines.class).volumes();
-    } catch (IOException | RefusedException e) {
+      return servers.query(archive, command, Reply.PointOutlines.class).volumes();
+    } catch (IOException | BackstayException e) {
       LOG.debug("{} did not outline its points: {}", archive, e.toString());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -68,7 +68,7 @@ public record RecentHistory(Instant from, Instant to, Map<String, String> volume
   }
 
   /** A copy with only the volumes whose names match. */
-  public RecentHistory only(Predicate<String> names) {
+  public RecentHistory filter(Predicate<String> names) {
     Map<String, String> matching = new TreeMap<>(volumes);
     matching.keySet().removeIf(names.negate());
     return new RecentHistory(from, to, matching);

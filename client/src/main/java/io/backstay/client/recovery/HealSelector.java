@@ -1,8 +1,8 @@
 package io.backstay.client.recovery;
 
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.Step;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.diagnosis.RemedyStep;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.recovery.HealWorkflow;
 import java.util.List;
 import java.util.Optional;
@@ -16,13 +16,14 @@ public final class HealSelector {
    * may not have been reported yet; but not while an archive is unreachable, because a new copy is
    * then more urgent.
    */
-  public static List<HealWorkflow.Input> select(ProtectionRecord record, List<Problem> problems) {
+  public static List<HealWorkflow.Input> select(VolumeRecord record, List<Problem> problems) {
     String volume = record.volume();
     List<HealWorkflow.Input> known =
         problems.stream()
             .flatMap(problem -> problem.remedy().steps().stream())
             .<HealWorkflow.Input>mapMulti((step, heals) -> {
-              if (step instanceof Step.Run(HealWorkflow.Input heal)) heals.accept(heal);
+              if (step instanceof RemedyStep.StartWorkflow(HealWorkflow.Input heal))
+                heals.accept(heal);
             })
             .filter(heal -> heal.volume().equals(volume))
             .distinct()
@@ -31,14 +32,14 @@ public final class HealSelector {
     boolean lacksCopy =
         problems.stream()
             .filter(problem -> problem.kind() == Problem.Kind.ARCHIVE_UNREACHABLE)
-            .flatMap(problem -> problem.on().server().stream())
-            .anyMatch(record.copies()::contains);
+            .flatMap(problem -> problem.subject().server().stream())
+            .anyMatch(record.allArchives()::contains);
     // If the only copy is damaged, the run fails and explains the alternatives.
     boolean isDamaged =
         problems.stream()
             .filter(problem -> problem.kind() == Problem.Kind.ARCHIVE_DAMAGED)
-            .anyMatch(problem -> problem.on().volume().equals(Optional.of(volume)));
-    return !lacksCopy && (record.copies().size() > 1 || isDamaged)
+            .anyMatch(problem -> problem.subject().volume().equals(Optional.of(volume)));
+    return !lacksCopy && (record.allArchives().size() > 1 || isDamaged)
         ? List.of(new HealWorkflow.Input(volume, null, null))
         : List.of();
   }

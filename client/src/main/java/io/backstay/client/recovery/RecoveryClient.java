@@ -1,25 +1,25 @@
 package io.backstay.client.recovery;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.VolumeRecords;
-import io.backstay.client.run.Approval;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.run.GrantIssuer;
 import io.backstay.client.run.GrantScope;
 import io.backstay.client.run.RunHandle;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Command;
-import io.backstay.wire.DqliteExchange;
-import io.backstay.wire.Servers;
+import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.OperatorTask;
-import io.backstay.worker.Recoveries;
-import io.backstay.worker.Runs;
-import io.backstay.worker.Started;
+import io.backstay.worker.OperatorActivityTask;
+import io.backstay.worker.RecoveryApprovalClient;
+import io.backstay.worker.StartResult;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunStatus;
-import io.backstay.workflow.dqlite.RecoverRaftWorkflow;
-import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
+import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
@@ -36,19 +36,19 @@ import java.util.regex.Pattern;
 
 /** Recoveries that are running, and the operator's answers to their questions. */
 public final class RecoveryClient {
-  private static final Duration LOOK_EVERY = Duration.ofMillis(100);
-  private static final int LOOKS_MAX = 600;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+  private static final int POLLS_MAX = 600;
   private static final Pattern RECOVERY_ID = Pattern.compile("recover/([^/]+)");
 
-  private final Connection connection;
+  private final ClientConnection connection;
 
-  public RecoveryClient(Connection connection) {
+  public RecoveryClient(ClientConnection connection) {
     this.connection = connection;
   }
 
   /** The operator's part of a group recovery. */
   public interface OperatorSteps {
-    Repairs take() throws RefusedException, IOException, InterruptedException;
+    RepairResult run() throws BackstayException, IOException, InterruptedException;
   }
 
   /**
@@ -56,21 +56,21 @@ public final class RecoveryClient {
    * they are taken beside it, and the run finds their effect in its next diagnosis. If they fail, a
    * run that was started for them is cancelled.
    */
-  public void attend(RunHandle<RecoverGroupWorkflow.Result> run, OperatorSteps steps)
-      throws RefusedException, IOException, InterruptedException {
-    if (run.how() == Started.How.ATTACHED) {
-      steps.take();
+  public void runOperatorSteps(RunHandle<RecoverGroupWorkflow.Result> run, OperatorSteps steps)
+      throws BackstayException, IOException, InterruptedException {
+    if (run.startMode() == StartResult.Mode.ATTACHED) {
+      steps.run();
       return;
     }
-    Optional<OperatorTask> task = connection.runs().claimOperatorTask(run.key());
+    Optional<OperatorActivityTask> task = connection.runs().claimOperatorTask(run.key());
     try {
-      Repairs repairs = steps.take();
+      RepairResult repairs = steps.run();
       task.ifPresent(claimed -> claimed.complete(repairs));
-    } catch (RefusedException | IOException e) {
+    } catch (BackstayException | IOException e) {
       cancel(run, e);
       throw e;
     } finally {
-      task.ifPresent(OperatorTask::close);
+      task.ifPresent(OperatorActivityTask::close);
     }
   }
 
@@ -78,21 +78,21 @@ public final class RecoveryClient {
   private void cancel(RunHandle<?> run, Exception cause) {
     try {
       connection.runs().cancel(run.key(), cause.getMessage());
-      run.endsWithin(Duration.ofSeconds(10));
-    } catch (RefusedException | UnreachableException e) {
+      run.awaitEnd(Duration.ofSeconds(10));
+    } catch (BackstayException | UnreachableException e) {
       cause.addSuppressed(e);
     }
   }
 
   /** All running recoveries. */
-  public List<Recovery> list() throws UnreachableException {
-    return recoveries().open().stream().map(Recovery::of).toList();
+  public List<RecoverySummary> list() throws UnreachableException {
+    return recoveries().listOpen().stream().map(RecoverySummary::of).toList();
   }
 
   /** The pending question of a volume's recovery; empty if there is none. */
-  public Optional<RecoverWorkflow.Question> question(String volume)
-      throws RefusedException, UnreachableException {
-    return recoveries().question(volume);
+  public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
+      throws BackstayException, UnreachableException {
+    return recoveries().pendingRequest(volume);
   }
 
   /**
@@ -100,12 +100,12 @@ public final class RecoveryClient {
    *
    * @param steps receives the description of each step that the run reaches
    */
-  public Optional<RecoverWorkflow.Question> awaitQuestion(
+  public Optional<RecoverWorkflow.ApprovalRequest> awaitApprovalRequest(
       RunHandle<?> run, String volume, Consumer<String> steps)
-      throws RefusedException, UnreachableException {
+      throws BackstayException, UnreachableException {
     String step = "";
-    while (!run.endsWithin(Duration.ofSeconds(1))) {
-      Optional<RecoverWorkflow.Question> question = question(volume);
+    while (!run.awaitEnd(Duration.ofSeconds(1))) {
+      Optional<RecoverWorkflow.ApprovalRequest> question = pendingRequest(volume);
       if (question.isPresent()) return question;
       String now = connection.runs().status(run.key()).map(RunStatus::step).orElse(step);
       if (!now.equals(step)) steps.accept(now);
@@ -115,10 +115,10 @@ public final class RecoveryClient {
   }
 
   /** Rejects the data loss that the question describes, which stops the recovery. */
-  public Answered refuse(RecoverWorkflow.Question question)
-      throws RefusedException, UnreachableException {
-    recoveries().refuse(question);
-    return new Answered(question.volume(), false);
+  public ApprovalResult reject(RecoverWorkflow.ApprovalRequest approvalRequest)
+      throws BackstayException, UnreachableException {
+    recoveries().reject(approvalRequest);
+    return new ApprovalResult(approvalRequest.volume(), false);
   }
 
   /**
@@ -126,28 +126,28 @@ public final class RecoveryClient {
    *
    * @param agreed for each volume, the questions that the operator has approved in advance
    */
-  public AutoCloseable approveWhenAsked(Map<String, Predicate<RecoverWorkflow.Question>> agreed) {
+  public AutoCloseable autoApprove(Map<String, Predicate<RecoverWorkflow.ApprovalRequest>> agreed) {
     var calls =
-        new ApprovalSender.Calls() {
+        new ApprovalSender.RecoveryApi() {
           @Override
-          public Optional<RecoverWorkflow.Question> question(String volume)
-              throws RefusedException, IOException {
-            return RecoveryClient.this.question(volume);
+          public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
+              throws BackstayException, IOException {
+            return RecoveryClient.this.pendingRequest(volume);
           }
 
           @Override
-          public void answer(RecoverWorkflow.Question question)
-              throws RefusedException, IOException, InterruptedException {
-            accept(question);
+          public void sendApproval(RecoverWorkflow.ApprovalRequest approvalRequest)
+              throws BackstayException, IOException, InterruptedException {
+            acceptLoss(approvalRequest);
           }
 
           @Override
-          public void grant(RecoverWorkflow.Question question)
-              throws RefusedException, IOException, InterruptedException {
-            approveRestore(question);
+          public void issueGrant(RecoverWorkflow.ApprovalRequest approvalRequest)
+              throws BackstayException, IOException, InterruptedException {
+            approveRestore(approvalRequest);
           }
         };
-    return new ApprovalSender(connection.time(), calls, agreed);
+    return new ApprovalSender(connection.env(), calls, agreed);
   }
 
   /**
@@ -155,31 +155,32 @@ public final class RecoveryClient {
    *
    * @param workflowId {@code recover/NAME} also finds a recovery that was started under another id
    */
-  public Optional<RecoverWorkflow.Question> questionOfRun(String workflowId)
-      throws RefusedException, UnreachableException {
+  public Optional<RecoverWorkflow.ApprovalRequest> questionOfRun(String workflowId)
+      throws BackstayException, UnreachableException {
     Optional<String> volume =
         connection
             .runs()
-            .open(workflowId)
-            .flatMap(Runs.Open::input)
+            .findOpen(workflowId)
+            .flatMap(TemporalRunClient.ActiveRun::input)
             .filter(input ->
                 input instanceof RecoverWorkflow.Input
-                    || input instanceof RecoverRaftWorkflow.Input)
+                    || input instanceof RecoverDqliteWorkflow.Input)
             .map(RunInput::volume);
-    if (volume.isPresent()) return question(volume.get());
+    if (volume.isPresent()) return pendingRequest(volume.get());
     Matcher usualId = RECOVERY_ID.matcher(workflowId);
-    return usualId.matches() ? question(usualId.group(1)) : Optional.empty();
+    return usualId.matches() ? pendingRequest(usualId.group(1)) : Optional.empty();
   }
 
   /**
-   * @throws RefusedException {@code not-found} if the run has no pending question
+   * @throws BackstayException {@code not-found} if the run has no pending question
    */
-  public RecoverWorkflow.Question asked(String workflowId) throws RefusedException, IOException {
+  public RecoverWorkflow.ApprovalRequest requirePendingRequest(String workflowId)
+      throws BackstayException, IOException {
     return questionOfRun(workflowId)
         .orElseThrow(() ->
-            new RefusedException(
-                Refusal.of(
-                        RefusalCode.NOT_FOUND,
+            new BackstayException(
+                ErrorInfo.of(
+                        ErrorCode.NOT_FOUND,
                         "no recovery '%s' is waiting for approval".formatted(workflowId))
                     .next("to see which recoveries are waiting: backstay run list --waiting")));
   }
@@ -188,71 +189,73 @@ public final class RecoveryClient {
    * Approves the question. Accepting the loss of the newest writes requires a direct operator
    * command; a run that replaces data requires a grant (rule U3).
    */
-  public Answered approve(RecoverWorkflow.Question question)
-      throws RefusedException, IOException, InterruptedException {
-    accept(question);
-    approveRestore(question);
-    return new Answered(question.volume(), true);
+  public ApprovalResult approve(RecoverWorkflow.ApprovalRequest approvalRequest)
+      throws BackstayException, IOException, InterruptedException {
+    acceptLoss(approvalRequest);
+    approveRestore(approvalRequest);
+    return new ApprovalResult(approvalRequest.volume(), true);
   }
 
-  private void accept(RecoverWorkflow.Question question)
-      throws RefusedException, IOException, InterruptedException {
-    String volume = question.volume();
-    if (question.run().isEmpty()) {
-      Servers servers = connection.servers();
-      String storage = VolumeRecords.find(servers, volume).storage();
-      servers.tell(storage, new Command.AcceptLoss(volume));
-    } else if (question.run().equals(RecoverRaftWorkflow.TYPE)) {
-      Optional<Runs.Open> run = recoveries().run(volume);
-      GrantScope exchange = new GrantScope(DqliteExchange.GRANT, question.id(), Optional.empty());
+  private void acceptLoss(RecoverWorkflow.ApprovalRequest approvalRequest)
+      throws BackstayException, IOException, InterruptedException {
+    String volume = approvalRequest.volume();
+    if (approvalRequest.run().isEmpty()) {
+      ServerRpc servers = connection.servers();
+      String storage = VolumeLookup.find(servers, volume).storage();
+      servers.send(storage, new Command.AcceptLoss(volume));
+    } else if (approvalRequest.run().equals(RecoverDqliteWorkflow.TYPE)) {
+      Optional<TemporalRunClient.ActiveRun> run = recoveries().findRun(volume);
+      GrantScope exchange =
+          new GrantScope(DqliteSwapPlan.GRANT, approvalRequest.id(), Optional.empty());
       if (run.isPresent())
-        new Approval(connection).give(run.get(), volume, Optional.empty(), exchange);
+        new GrantIssuer(connection).issue(run.get(), volume, Optional.empty(), exchange);
     }
-    recoveries().approve(question);
+    recoveries().approve(approvalRequest);
   }
 
   /**
    * Approves the separate restore run, if any, which starts only if the question's facts still
    * hold.
    */
-  private void approveRestore(RecoverWorkflow.Question question)
-      throws RefusedException, IOException, InterruptedException {
-    if (!question.run().equals(RestoreSourceWorkflow.TYPE)) return;
-    String volume = question.volume();
-    String restore = "recover/%s/%s".formatted(volume, question.run());
-    for (int look = 0; look < LOOKS_MAX; look++) {
-      Optional<Runs.Open> run = connection.runs().open(restore);
-      Optional<RunInput<?>> input = run.flatMap(Runs.Open::input);
+  private void approveRestore(RecoverWorkflow.ApprovalRequest approvalRequest)
+      throws BackstayException, IOException, InterruptedException {
+    if (!approvalRequest.run().equals(RestoreSourceWorkflow.TYPE)) return;
+    String volume = approvalRequest.volume();
+    String restore = "recover/%s/%s".formatted(volume, approvalRequest.run());
+    for (int poll = 0; poll < POLLS_MAX; poll++) {
+      Optional<TemporalRunClient.ActiveRun> run = connection.runs().findOpen(restore);
+      Optional<RunInput<?>> input = run.flatMap(TemporalRunClient.ActiveRun::input);
       if (input.isPresent()) {
-        new Approval(connection).give(run.get(), input.get());
+        new GrantIssuer(connection).issue(run.get(), input.get());
         return;
       }
-      if (recoveries().run(volume).isEmpty() || recoveries().question(volume).isPresent()) return;
-      connection.time().sleep(LOOK_EVERY);
+      if (recoveries().findRun(volume).isEmpty() || recoveries().pendingRequest(volume).isPresent())
+        return;
+      connection.env().sleep(POLL_INTERVAL);
     }
-    throw new RefusedException(
-        Refusal.of(RefusalCode.UNREACHABLE, "the recovery has not started the restore yet")
-            .attempted("approve " + question.finding())
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.UNREACHABLE, "the recovery has not started the restore yet")
+            .attempted("approve " + approvalRequest.finding())
             .next("once the restore has started: backstay run approve " + restore));
   }
 
-  private Recoveries recoveries() throws UnreachableException {
-    return new Recoveries(connection.runs());
+  private RecoveryApprovalClient recoveries() throws UnreachableException {
+    return new RecoveryApprovalClient(connection.runs());
   }
 
   /** A running recovery. The finding and the loss are set only while a question is pending. */
-  public record Recovery(
+  public record RecoverySummary(
       String volume, String id, Instant started, Optional<String> finding, Optional<String> loses) {
-    static Recovery of(Recoveries.Open open) {
-      return new Recovery(
+    static RecoverySummary of(RecoveryApprovalClient.OpenRecovery open) {
+      return new RecoverySummary(
           open.row().volume().orElse(""),
           open.row().run().workflowId(),
           open.row().started(),
-          open.question().map(RecoverWorkflow.Question::finding),
-          open.question().map(RecoverWorkflow.Question::loses));
+          open.pendingRequest().map(RecoverWorkflow.ApprovalRequest::finding),
+          open.pendingRequest().map(RecoverWorkflow.ApprovalRequest::loses));
     }
   }
 
   /** An answer that the recovery has received. */
-  public record Answered(String volume, boolean approved) {}
+  public record ApprovalResult(String volume, boolean approved) {}
 }

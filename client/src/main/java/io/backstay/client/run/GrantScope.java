@@ -1,15 +1,15 @@
 package io.backstay.client.run;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.PathPermission;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RestoreInPlace;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.policy.BucketChoice;
+import io.backstay.policy.BucketResolver;
 import io.backstay.wire.CatalogView;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.restore.RestorePlan;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
@@ -29,55 +29,55 @@ import java.util.Optional;
  *     target
  */
 public record GrantScope(String command, String target, Optional<String> server) {
-  static GrantScope of(RunInput<?> input, ProtectionRecord record, CatalogView group)
-      throws RefusedException {
+  static GrantScope of(RunInput<?> input, VolumeRecord record, CatalogView group)
+      throws BackstayException {
     return switch (input) {
       case ClearVolumeWorkflow.Input clear -> {
         boolean deletesData = Boolean.TRUE.equals(clear.deleteData());
         // No archive may accept the grant of a volume that keeps its points.
         Optional<String> server =
             Optional.ofNullable(clear.keepPoints()).map(_ -> record.storage());
-        yield new GrantScope("clear-volume", Work.ClearVolume.target(deletesData), server);
+        yield new GrantScope("clear-volume", Work.ClearVolume.grantTarget(deletesData), server);
       }
       case ChangeStandbyWorkflow.Input change ->
           new GrantScope(
-              "clear-volume", Work.ClearVolume.target(false), Optional.of(change.storage()));
+              "clear-volume", Work.ClearVolume.grantTarget(false), Optional.of(change.storage()));
       case DeletePointWorkflow.Input delete ->
           new GrantScope("delete-point", delete.gid().toString(), at(null, record));
       case ApplyWorkflow.Input apply ->
           new GrantScope("apply", gid(apply), at(apply.archive(), record));
       case MergeWorkflow.Input merge ->
-          new GrantScope("merge", merge.target(), at(merge.archive(), record));
+          new GrantScope("merge", merge.grantTarget(), at(merge.archive(), record));
       case SetRetentionWorkflow.Input set -> {
-        yield BucketChoice.mayBeBucket(group, set.archive())
-            ? new GrantScope("retain", set.inBucket(set.archive()).target(), Optional.empty())
-            : new GrantScope("retain", set.atArchive().target(), at(set.archive(), record));
+        yield BucketResolver.mayBeBucket(group, set.archive())
+            ? new GrantScope(
+                "retain", set.bucketWork(set.archive()).grantTarget(), Optional.empty())
+            : new GrantScope("retain", set.archiveWork().grantTarget(), at(set.archive(), record));
       }
       case RestoreSourceWorkflow.Input _ ->
-          new GrantScope(RestoreInPlace.COMMAND, "", Optional.of(record.storage()));
+          new GrantScope(RestoreInPlaceRequest.COMMAND, "", Optional.of(record.storage()));
       case RestoreWorkflow.Input restore ->
           new GrantScope(
-              "restore", target(group, Place.parse("target", restore.to())), Optional.empty());
+              "restore", target(group, HostPath.parse("target", restore.to())), Optional.empty());
       default -> throw new IllegalArgumentException(input.summary() + " destroys nothing");
     };
   }
 
   /** The grant's target, in the format used by the server on the target's host. */
-  public static String target(CatalogView group, Place target) throws RefusedException {
-    return PathPermission.place(RestorePlan.node(group, target.node()), target.path());
+  public static String target(CatalogView group, HostPath target) throws BackstayException {
+    return PathPermission.hostPath(RestorePlan.host(group, target.host()), target.path());
   }
 
-  private static Optional<String> at(String archive, ProtectionRecord record) {
+  private static Optional<String> at(String archive, VolumeRecord record) {
     return Optional.of(archive == null ? record.primary() : archive);
   }
 
   /** The run must use exactly this point; a lookup by time or label might find a different one. */
-  private static String gid(ApplyWorkflow.Input apply) throws RefusedException {
+  private static String gid(ApplyWorkflow.Input apply) throws BackstayException {
     if (apply.gid() != null) return apply.gid().toString();
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.BAD_INPUT,
-                "a run can be approved only if it specifies the point by gid")
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT, "a run can be approved only if it specifies the point by gid")
             .attempted("approve " + apply.summary())
             .next("cancel the run, and start it again with a gid from 'backstay point list'"));
   }

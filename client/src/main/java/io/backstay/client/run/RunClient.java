@@ -1,32 +1,32 @@
 package io.backstay.client.run;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.NoOperatorKeyException;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.connection.RunWaitReason;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
 import io.backstay.wire.Command;
-import io.backstay.wire.Command.Describe;
-import io.backstay.wire.Command.MayResume;
-import io.backstay.wire.Command.Watch;
+import io.backstay.wire.Command.CheckResumeAllowed;
+import io.backstay.wire.Command.DescribeServer;
+import io.backstay.wire.Command.WatchOperation;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Outcome;
 import io.backstay.worker.RunDescription;
 import io.backstay.worker.RunKey;
-import io.backstay.worker.RunRow;
-import io.backstay.worker.Runs;
-import io.backstay.worker.Started;
+import io.backstay.worker.RunListEntry;
+import io.backstay.worker.RunOutcome;
+import io.backstay.worker.StartResult;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.RunType;
-import io.backstay.workflow.core.Grants;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.GrantCodec;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.restore.RestoreWorkflow;
@@ -44,22 +44,22 @@ import java.util.function.Consumer;
 /** Starts, follows, approves and cancels runs: the executions of Backstay's workflows. */
 public final class RunClient {
 
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  private static final Duration RECORD_MAX = Duration.ofSeconds(2);
+  private static final Duration RECORD_TIMEOUT = Duration.ofSeconds(2);
 
   /** Twice the usual time from the loss of the active host until Temporal serves again. */
-  private static final Duration MOVE_MAX = Duration.ofMinutes(2);
+  private static final Duration MOVE_TIMEOUT = Duration.ofMinutes(2);
 
   /** A frozen Temporal server accepts connections. A busy one answers within this time. */
   private static final Duration FROZEN_AFTER = Duration.ofSeconds(30);
 
-  private final Connection connection;
-  private final Approval approval;
+  private final ClientConnection connection;
+  private final GrantIssuer grantIssuer;
 
-  public RunClient(Connection connection) {
+  public RunClient(ClientConnection connection) {
     this.connection = connection;
-    this.approval = new Approval(connection);
+    this.grantIssuer = new GrantIssuer(connection);
   }
 
   /**
@@ -67,15 +67,16 @@ public final class RunClient {
    * permission that the run needs, including permission to destroy data, so ask the user first.
    *
    * @param input the {@code Input} record of a workflow, such as {@code FullBackup.Input}
-   * @throws RefusedException {@code already-running} if an active run has this workflow id but
+   * @throws BackstayException {@code already-running} if an active run has this workflow id but
    *     different input
    */
   public <R> RunHandle<R> start(RunInput<R> input)
-      throws RefusedException, IOException, InterruptedException {
-    RunInput<?> signed = input instanceof RestoreWorkflow.Input restore ? signed(restore) : input;
-    approval.permitPaths(signed);
-    Started started = awaitTemporal().start(signed);
-    if (started.how() == Started.How.STARTED) keep(started.run());
+      throws BackstayException, IOException, InterruptedException {
+    RunInput<?> signed =
+        input instanceof RestoreWorkflow.Input restore ? withGrant(restore) : input;
+    grantIssuer.permitPaths(signed);
+    StartResult started = awaitTemporal().start(signed);
+    if (started.mode() == StartResult.Mode.STARTED) recordInCatalog(started.run());
     if (signed.needsGrant()) grant(started.run(), signed);
     return new RunHandle<>(connection, started, input.resultType());
   }
@@ -86,45 +87,45 @@ public final class RunClient {
    *
    * @throws UnreachableException if Temporal is down and will not move, or if there is no key
    */
-  private Runs awaitTemporal() throws IOException, InterruptedException {
-    long deadline = connection.time().nanos() + MOVE_MAX.toNanos();
+  private TemporalRunClient awaitTemporal() throws IOException, InterruptedException {
+    long deadline = connection.env().nanoTime() + MOVE_TIMEOUT.toNanos();
     while (true) {
       try {
-        Runs runs = connection.runs();
+        TemporalRunClient runs = connection.runs();
         // A frozen host accepts connections.
         if (connection.isReplicated()) runs.requireServing();
         return runs;
       } catch (UnreachableException e) {
         if (e.getCause() instanceof NoOperatorKeyException || !connection.isReplicated()) throw e;
-        if (connection.servers().catalog().isCopy() || connection.time().nanos() - deadline > 0)
+        if (connection.servers().catalog().isCopy() || connection.env().nanoTime() - deadline > 0)
           throw e;
-        connection.time().sleep(LOOK_EVERY);
+        connection.env().sleep(POLL_INTERVAL);
       }
     }
   }
 
   /** A restore must not wait for the catalog. If this fails, a worker records the run later. */
-  private void keep(RunKey run) throws InterruptedException {
+  private void recordInCatalog(RunKey run) throws InterruptedException {
     Runnable recording =
         () -> {
           try {
-            connection.runs().keep(run, connection.servers());
-          } catch (RefusedException | IOException | RejectedExecutionException e) {
+            connection.runs().recordInCatalog(run, connection.servers());
+          } catch (BackstayException | IOException | RejectedExecutionException e) {
             // The run has started nevertheless.
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
           }
         };
-    connection.time().forkAll("record the run", List.of(recording)).await(RECORD_MAX);
+    connection.env().forkAll("record the run", List.of(recording)).await(RECORD_TIMEOUT);
   }
 
   /** Signs the input, so that the restore can create its file without consulting the catalog. */
-  private RestoreWorkflow.Input signed(RestoreWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
+  private RestoreWorkflow.Input withGrant(RestoreWorkflow.Input input)
+      throws BackstayException, IOException, InterruptedException {
     if (input.overwrite() || input.grant() != null) return input;
     String path =
-        GrantScope.target(connection.servers().catalog(), Place.parse("target", input.to()));
-    String grant = Grants.encode(approval.sign(input.volume(), List.of(path)));
+        GrantScope.target(connection.servers().catalog(), HostPath.parse("target", input.to()));
+    String grant = GrantCodec.encode(grantIssuer.sign(input.volume(), List.of(path)));
     return new RestoreWorkflow.Input(
         input.volume(),
         input.gid(),
@@ -139,14 +140,14 @@ public final class RunClient {
   }
 
   private void grant(RunKey run, RunInput<?> input)
-      throws IOException, InterruptedException, RefusedException {
-    Optional<Runs.Open> open = connection.runs().open(run.workflowId());
+      throws IOException, InterruptedException, BackstayException {
+    Optional<TemporalRunClient.ActiveRun> open = connection.runs().findOpen(run.workflowId());
     if (open.isEmpty()) return; // The run has already finished; its result gives the reason.
     try {
-      approval.give(open.get(), input);
+      grantIssuer.issue(open.get(), input);
     } catch (UnreachableException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNREACHABLE, "the run has started, but could not be approved")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.UNREACHABLE, "the run has started, but could not be approved")
               .attempted(input.summary())
               .found(e.getMessage())
               .next("when the catalog is back: backstay run approve " + run.workflowId()));
@@ -156,27 +157,27 @@ public final class RunClient {
   /**
    * Attaches to the latest run with this workflow id, which may have finished.
    *
-   * @throws RefusedException {@code not-found}
+   * @throws BackstayException {@code not-found}
    */
   public RunHandle<?> attach(String workflowId)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     RunKey run = awaitRestart(workflowId);
     Class<?> result =
-        RunType.named(connection.runs().type(run))
-            .<Class<?>>map(RunType::result)
+        RunType.byName(connection.runs().workflowType(run))
+            .<Class<?>>map(RunType::resultType)
             .orElse(JsonNode.class);
-    return new RunHandle<>(connection, new Started(run, Started.How.ATTACHED, ""), result);
+    return new RunHandle<>(connection, new StartResult(run, StartResult.Mode.ATTACHED, ""), result);
   }
 
-  /** Like {@link Runs#find}, but waits for a run that is about to be started again. */
+  /** Like {@link TemporalRunClient#find}, but waits for a run that is about to be started again. */
   private RunKey awaitRestart(String workflowId)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     while (true) {
       try {
         return awaitTemporal().find(workflowId);
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         if (!isListed(workflowId)) return connection.runs().find(workflowId);
-        connection.time().sleep(LOOK_EVERY);
+        connection.env().sleep(POLL_INTERVAL);
       }
     }
   }
@@ -185,11 +186,11 @@ public final class RunClient {
     try {
       return connection
           .servers()
-          .ask(Servers.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
+          .query(ServerRpc.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
           .runs()
           .stream()
           .anyMatch(run -> run.workflowId().equals(workflowId) && !run.cancelled());
-    } catch (RefusedException | IOException e) {
+    } catch (BackstayException | IOException e) {
       return false;
     }
   }
@@ -200,19 +201,23 @@ public final class RunClient {
    *
    * @param volume empty for all volumes
    */
-  public Partial<List<Listed>> list(Optional<String> volume, Runs.Which which, int limit)
-      throws RefusedException, IOException, InterruptedException {
+  public PartialResult<List<RunSummary>> list(
+      Optional<String> volume, TemporalRunClient.ListFilter listFilter, int limit)
+      throws BackstayException, IOException, InterruptedException {
     try {
-      return new Partial<>(
-          connection.runs().list(volume, which, limit).stream().map(Listed::of).toList(), Map.of());
+      return new PartialResult<>(
+          connection.runs().list(volume, listFilter, limit).stream().map(RunSummary::of).toList(),
+          Map.of());
     } catch (UnreachableException e) {
       if (e.getCause() instanceof NoOperatorKeyException) throw e;
-      KnownOperations known = KnownOperations.ask(connection.servers(), volume, e.getMessage());
-      return new Partial<>(
+      ServerOperationList known =
+          ServerOperationList.query(connection.servers(), volume, e.getMessage());
+      return new PartialResult<>(
           known.reports().stream()
-              .filter(report -> which == Runs.Which.ALL || report.running())
+              .filter(
+                  report -> listFilter == TemporalRunClient.ListFilter.ALL || report.isRunning())
               .limit(limit)
-              .map(Listed::of)
+              .map(RunSummary::of)
               .toList(),
           known.missing());
     }
@@ -222,75 +227,77 @@ public final class RunClient {
    * Describes a run: its progress, what it is waiting for, its outcome, and earlier runs.
    *
    * @param key an empty run id selects the latest run
-   * @throws RefusedException {@code not-found}
+   * @throws BackstayException {@code not-found}
    */
-  public RunReport show(RunKey key) throws RefusedException, IOException, InterruptedException {
+  public RunReport describe(RunKey key)
+      throws BackstayException, IOException, InterruptedException {
     RunDescription run = connection.runs().describe(key);
-    List<WaitingFor> waiting = new ArrayList<>();
+    List<RunWaitReason> waiting = new ArrayList<>();
     Optional<OperationReport> operation = Optional.empty();
     if (run.status().map(RunStatus::operation).isPresent())
       operation = operation(connection.servers(), run.status().get(), waiting);
-    return RunReport.of(run, operation, waiting, EarlierRun.before(run.row(), connection.runs()));
+    return RunReport.of(
+        run, operation, waiting, EarlierRun.listBefore(run.row(), connection.runs()));
   }
 
   /** A run that was started directly in Temporal and needs an operator's signature. */
-  public record Unapproved(Runs.Open run, RunInput<?> input) {}
+  public record UnapprovedRun(TemporalRunClient.ActiveRun run, RunInput<?> input) {}
 
   /**
    * Shows what {@link #approve} would permit.
    *
-   * @throws RefusedException {@code not-found}
+   * @throws BackstayException {@code not-found}
    */
-  public Unapproved previewApproval(String workflowId)
-      throws RefusedException, UnreachableException {
-    Optional<Runs.Open> open = connection.runs().open(workflowId);
+  public UnapprovedRun previewApproval(String workflowId)
+      throws BackstayException, UnreachableException {
+    Optional<TemporalRunClient.ActiveRun> open = connection.runs().findOpen(workflowId);
     RunInput<?> input =
-        open.flatMap(Runs.Open::input)
-            .filter(found -> found.needsGrant() || Approval.namesPaths(found))
-            .orElseThrow(() -> notWaiting(workflowId));
-    return new Unapproved(open.orElseThrow(), input);
+        open.flatMap(TemporalRunClient.ActiveRun::input)
+            .filter(found -> found.needsGrant() || GrantIssuer.hasPaths(found))
+            .orElseThrow(() -> notWaitingError(workflowId));
+    return new UnapprovedRun(open.orElseThrow(), input);
   }
 
   /** Grants this single run permission to use the paths and destroy the data named in its input. */
-  public Approved approve(Unapproved waiting)
-      throws RefusedException, IOException, InterruptedException {
-    approval.permitPaths(waiting.input);
-    if (waiting.input.needsGrant()) approval.give(waiting.run, waiting.input);
+  public ApprovedRun approve(UnapprovedRun waiting)
+      throws BackstayException, IOException, InterruptedException {
+    grantIssuer.permitPaths(waiting.input);
+    if (waiting.input.needsGrant()) grantIssuer.issue(waiting.run, waiting.input);
     RunKey key = waiting.run.run();
-    return new Approved(key.workflowId(), key.runId(), waiting.input.summary());
+    return new ApprovedRun(key.workflowId(), key.runId(), waiting.input.summary());
   }
 
   /**
    * Requests cancellation of the latest run with this id. Data already copied is kept.
    *
-   * @throws RefusedException {@code not-found}
+   * @throws BackstayException {@code not-found}
    */
-  public Ended cancel(String workflowId, Consumer<String> notes)
-      throws RefusedException, UnreachableException, InterruptedException {
+  public CancelResult cancel(String workflowId, Consumer<String> progressLog)
+      throws BackstayException, UnreachableException, InterruptedException {
     // The catalog first, so that the run stays cancelled if Temporal loses it (rule C1).
-    Optional<OpenRun> marked = markCancelled(workflowId, notes);
+    Optional<OpenRun> marked = markCancelled(workflowId, progressLog);
     try {
       RunKey run = connection.runs().find(workflowId);
       connection.runs().cancel(run, "backstay run cancel");
-      return ended(run, "CANCELLING");
-    } catch (RefusedException | UnreachableException e) {
+      return cancelResult(run, "CANCELLING");
+    } catch (BackstayException | UnreachableException e) {
       if (marked.isEmpty()) throw e;
-      return new Ended(workflowId, "", "CANCELLING");
+      return new CancelResult(workflowId, "", "CANCELLING");
     }
   }
 
   /** Empty if the catalog does not list the run, or cannot be reached. */
-  private Optional<OpenRun> markCancelled(String workflowId, Consumer<String> notes)
+  private Optional<OpenRun> markCancelled(String workflowId, Consumer<String> progressLog)
       throws InterruptedException {
     try {
       return connection
           .servers()
-          .ask(Servers.CATALOG, new Command.CancelRun(workflowId), Reply.OpenRuns.class)
+          .query(ServerRpc.CATALOG, new Command.CancelRun(workflowId), Reply.OpenRuns.class)
           .runs()
           .stream()
           .findFirst();
-    } catch (RefusedException | IOException e) {
-      notes.accept(
+    } catch (BackstayException | IOException e) {
+      progressLog.accept(
           "the catalog cannot record the cancellation now. If Temporal loses its database before the catalog is back, the run starts again");
       return Optional.empty();
     }
@@ -300,90 +307,92 @@ public final class RunClient {
    * Waits until a cancelled run has stopped. If the run's server is down, waits only until the
    * catalog has recorded the cancellation.
    *
-   * @param notes receives human-readable explanations of any delay
+   * @param progressLog receives human-readable explanations of any delay
    */
-  public Ended awaitCancellation(Ended cancelled, Consumer<String> notes)
+  public CancelResult awaitCancellation(CancelResult cancelled, Consumer<String> progressLog)
       throws UnreachableException, InterruptedException {
     if (cancelled.runId().isEmpty()) {
-      notes.accept(
+      progressLog.accept(
           "  Temporal does not have the run now. The catalog has recorded the cancellation, and a worker will carry it out");
       return cancelled;
     }
-    Runs runs = connection.runs();
-    Servers servers = connection.servers();
+    TemporalRunClient runs = connection.runs();
+    ServerRpc servers = connection.servers();
     RunKey run = new RunKey(cancelled.workflowId(), cancelled.runId());
-    Optional<Outcome> outcome;
-    boolean told = false;
-    while ((outcome = runs.await(run, LOOK_EVERY)).isEmpty()) {
-      List<RunDescription.Waiting> waiting = runs.waiting(run);
+    Optional<RunOutcome> outcome;
+    boolean notified = false;
+    while ((outcome = runs.await(run, POLL_INTERVAL)).isEmpty()) {
+      List<RunDescription.RetryingActivity> waiting = runs.retryingActivities(run);
       if (waiting.isEmpty()) continue;
       Optional<RunStatus> step = runs.status(run).filter(status -> status.operation() != null);
       // The reported failure may predate the server's restart.
-      if (step.isPresent() && answers(servers, step.get().server())) continue;
+      if (step.isPresent() && isReachable(servers, step.get().server())) continue;
       if (step.isPresent() && isLeft(servers, step.get().operation(), run)) {
-        notes.accept(
+        progressLog.accept(
             " %s does not answer. When it returns, it will cancel the operation and the run will end; to follow the run: backstay run wait %s"
                 .formatted(step.get().server(), run.workflowId()));
-        return ended(run, "CANCELLING");
+        return cancelResult(run, "CANCELLING");
       }
-      String reason = WaitingFor.of(waiting.getFirst()).text();
-      if (!told) notes.accept(" cancelling; the run is waiting for " + reason);
-      told = true;
+      String reason = RunWaitReason.of(waiting.getFirst()).text();
+      if (!notified) progressLog.accept(" cancelling; the run is waiting for " + reason);
+      notified = true;
     }
     return switch (outcome.get()) {
-      case Outcome.Completed completed -> ended(completed.run(), "COMPLETED");
-      case Outcome.Failed failed -> ended(failed.run(), "FAILED");
-      case Outcome.Cancelled ended -> ended(ended.run(), "CANCELLED");
-      case Outcome.Terminated terminated -> ended(terminated.run(), "TERMINATED");
+      case RunOutcome.Completed completed -> cancelResult(completed.run(), "COMPLETED");
+      case RunOutcome.Failed failed -> cancelResult(failed.run(), "FAILED");
+      case RunOutcome.Cancelled ended -> cancelResult(ended.run(), "CANCELLED");
+      case RunOutcome.Terminated terminated -> cancelResult(terminated.run(), "TERMINATED");
     };
   }
 
   /**
    * Terminates a run that cannot be cancelled. The volume's next run resumes the unfinished work.
    */
-  public void terminate(String workflowId) throws RefusedException, UnreachableException {
+  public void terminate(String workflowId) throws BackstayException, UnreachableException {
     connection.runs().terminate(connection.runs().find(workflowId), "backstay recover run");
   }
 
   private static Optional<OperationReport> operation(
-      Servers servers, RunStatus status, List<WaitingFor> waiting) throws InterruptedException {
+      ServerRpc servers, RunStatus status, List<RunWaitReason> waiting)
+      throws InterruptedException {
     try {
-      Reply reply = servers.call(status.server(), new Watch(status.operation(), status.volume()));
+      Reply reply =
+          servers.call(status.server(), new WatchOperation(status.operation(), status.volume()));
       if (reply instanceof Reply.Operation known) return Optional.of(known.report());
     } catch (IOException e) {
-      waiting.add(WaitingFor.answerOf(status.server(), e));
+      waiting.add(RunWaitReason.unreachable(status.server(), e));
     }
     return Optional.empty();
   }
 
-  private static RefusedException notWaiting(String id) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.NOT_FOUND, "no run '%s' is waiting for approval".formatted(id))
+  private static BackstayException notWaitingError(String id) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_FOUND, "no run '%s' is waiting for approval".formatted(id))
             .next("to see the runs in progress: backstay run list --open"));
   }
 
-  private static boolean answers(Servers servers, String server) throws InterruptedException {
+  private static boolean isReachable(ServerRpc servers, String server) throws InterruptedException {
     try {
-      return servers.call(server, new Describe()) instanceof Reply.ServerFacts;
+      return servers.call(server, new DescribeServer()) instanceof Reply.ServerInfo;
     } catch (IOException e) {
       return false;
     }
   }
 
   /** Whether the catalog has stored the cancellation for a server that is down (rule G6). */
-  private static boolean isLeft(Servers servers, String operation, RunKey run)
+  private static boolean isLeft(ServerRpc servers, String operation, RunKey run)
       throws InterruptedException {
     try {
-      return servers.call(Servers.CATALOG, new MayResume(operation, run.runId()))
+      return servers.call(ServerRpc.CATALOG, new CheckResumeAllowed(operation, run.runId()))
               instanceof Reply.Refused refused
-          && refused.refusal().code() == RefusalCode.CANCELLED;
+          && refused.error().code() == ErrorCode.CANCELLED;
     } catch (IOException e) {
       return false;
     }
   }
 
-  private static Ended ended(RunKey run, String state) {
-    return new Ended(run.workflowId(), run.runId(), state);
+  private static CancelResult cancelResult(RunKey run, String state) {
+    return new CancelResult(run.workflowId(), run.runId(), state);
   }
 
   /**
@@ -392,7 +401,7 @@ public final class RunClient {
    * @param source "temporal", or "ledger" if Temporal does not respond. Ledger entries have an
    *     operation and a server, but no workflow id or run id (rule F4)
    */
-  public record Listed(
+  public record RunSummary(
       String source,
       Optional<String> workflowId,
       Optional<String> runId,
@@ -404,8 +413,8 @@ public final class RunClient {
       Set<StuckRun.Cause> flags,
       Optional<String> operation,
       Optional<String> server) {
-    static Listed of(RunRow row) {
-      return new Listed(
+    static RunSummary of(RunListEntry row) {
+      return new RunSummary(
           "temporal",
           Optional.of(row.run().workflowId()),
           Optional.of(row.run().runId()),
@@ -419,16 +428,16 @@ public final class RunClient {
           Optional.empty());
     }
 
-    static Listed of(OperationReport report) {
-      return new Listed(
+    static RunSummary of(OperationReport report) {
+      return new RunSummary(
           "ledger",
           Optional.empty(),
           Optional.empty(),
-          report.kind().word(),
+          report.kind().externalName(),
           Optional.of(report.volume()),
           report.state().name(),
           report.started(),
-          report.running() ? Optional.empty() : Optional.of(report.lastProgress()),
+          report.isRunning() ? Optional.empty() : Optional.of(report.lastProgress()),
           Set.of(),
           Optional.of(report.operation()),
           Optional.of(report.server()));
@@ -440,10 +449,10 @@ public final class RunClient {
    *
    * @param run description such as "clear volume vol0, destroy its points, keep its data"
    */
-  public record Approved(String workflowId, String runId, String run) {}
+  public record ApprovedRun(String workflowId, String runId, String run) {}
 
   /** A run whose cancellation was requested. The state is CANCELLING until the run has stopped. */
-  public record Ended(String workflowId, String runId, String state) {}
+  public record CancelResult(String workflowId, String runId, String state) {}
 
   /**
    * Checks that runs can be started from here. Call this before announcing a run.

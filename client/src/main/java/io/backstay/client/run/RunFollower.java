@@ -1,23 +1,23 @@
 package io.backstay.client.run;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.RunWaitReason;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Outcome;
 import io.backstay.worker.RunDescription;
 import io.backstay.worker.RunKey;
-import io.backstay.worker.Runs;
-import io.backstay.worker.Started;
+import io.backstay.worker.RunOutcome;
+import io.backstay.worker.StartResult;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.core.RunStatus;
 import java.io.IOException;
 import java.time.Duration;
@@ -32,56 +32,56 @@ import java.util.function.Consumer;
  * K4), so it can be shown even while Temporal or the worker is down.
  */
 final class RunFollower {
-  private static final Duration AWAIT_AT_ONCE = Duration.ofSeconds(5);
-  private static final Duration TRY_AGAIN_AFTER = Duration.ofSeconds(1);
-  private static final Duration CHECK_CHILDREN_EVERY = Duration.ofSeconds(5);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+  private static final Duration CHILD_CHECK_INTERVAL = Duration.ofSeconds(5);
   private static final int CHILDREN_MAX = 4;
-  private static final WaitingFor A_WORKER = new WaitingFor("a worker", "no worker answers");
+  private static final RunWaitReason A_WORKER = new RunWaitReason("a worker", "no worker answers");
 
-  private final Connection connection;
-  private final Servers servers;
-  private final Time time;
-  private final Duration askEvery;
+  private final ClientConnection connection;
+  private final ServerRpc servers;
+  private final Env env;
+  private final Duration pollInterval;
   private final Consumer<RunProgress> progress;
 
   /** The run as Temporal knows it now. It changes if the run is started again (rule C1). */
-  private volatile Started current;
+  private volatile StartResult current;
 
   private Optional<String> original = Optional.empty();
 
   /** The last known step of the run. Only the polling thread writes these fields. */
   private volatile Optional<RunStatus> status = Optional.empty();
 
-  private volatile Optional<WaitingFor> trouble = Optional.empty();
-  private Optional<WaitingFor> childTrouble = Optional.empty();
+  private volatile Optional<RunWaitReason> waitReason = Optional.empty();
+  private Optional<RunWaitReason> childWaitReason = Optional.empty();
   private Instant nextChildCheck = Instant.MIN;
 
   /**
    * @param progress called on another thread
    */
-  RunFollower(Connection connection, Duration askEvery, Consumer<RunProgress> progress) {
+  RunFollower(ClientConnection connection, Duration pollInterval, Consumer<RunProgress> progress) {
     this.connection = connection;
     this.servers = connection.servers();
-    this.time = connection.time();
-    this.askEvery = askEvery;
+    this.env = connection.env();
+    this.pollInterval = pollInterval;
     this.progress = progress;
   }
 
   /** Waits without a timeout, even while Temporal is down. */
-  Outcome follow(Started started) throws InterruptedException {
+  RunOutcome follow(StartResult started) throws InterruptedException {
     String id = started.run().workflowId();
     current = started;
-    if (started.how() == Started.How.STARTED) original = Optional.of(started.run().runId());
+    if (started.mode() == StartResult.Mode.STARTED) original = Optional.of(started.run().runId());
     // Use two threads: the worker knows the current step but may take many seconds to answer, while
     // the server knows the progress.
-    PeriodicTask asking = repeat("get the status of " + id, () -> ask(current.run()));
+    PeriodicTask asking = repeat("get the status of " + id, () -> poll(current.run()));
     PeriodicTask locating =
-        new PeriodicTask(time, "find Temporal", AWAIT_AT_ONCE, this::readCatalog).start();
+        new PeriodicTask(env, "find Temporal", AWAIT_TIMEOUT, this::readCatalog).start();
     PeriodicTask watching =
         repeat("get the progress of " + id, () -> snapshot(id).ifPresent(progress));
     try {
       while (true) {
-        Optional<Outcome> outcome = await();
+        Optional<RunOutcome> outcome = await();
         if (outcome.isPresent()) return outcome.get();
       }
     } finally {
@@ -101,13 +101,13 @@ final class RunFollower {
     }
   }
 
-  private Optional<Outcome> await() throws InterruptedException {
+  private Optional<RunOutcome> await() throws InterruptedException {
     try {
-      Runs runs = connection.runs();
+      TemporalRunClient runs = connection.runs();
       if (original.isEmpty()) original = runs.originalRunId(current.run());
-      return runs.await(current, AWAIT_AT_ONCE);
+      return runs.await(current, AWAIT_TIMEOUT);
     } catch (UnreachableException e) {
-      time.sleep(TRY_AGAIN_AFTER); // The other thread reports this error.
+      env.sleep(RETRY_DELAY); // The other thread reports this error.
       return findAgain();
     }
   }
@@ -115,55 +115,55 @@ final class RunFollower {
   /**
    * Follows a run that Temporal has lost. Returns an outcome only if nobody will start it again.
    */
-  private Optional<Outcome> findAgain() throws InterruptedException {
+  private Optional<RunOutcome> findAgain() throws InterruptedException {
     RunKey lost = current.run();
     try {
-      Runs runs = connection.runs();
+      TemporalRunClient runs = connection.runs();
       if (runs.originalRunId(lost).isPresent()) return Optional.empty();
       // The catalog first: a run leaves its list only after Temporal has it.
       String id = original.orElse(lost.runId());
       Optional<OpenRun> listed =
           servers
-              .ask(Servers.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
+              .query(ServerRpc.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
               .runs()
               .stream()
               .filter(run -> run.originalRunId().equals(id))
               .findFirst();
-      Optional<RunKey> next = runs.continuing(lost.workflowId(), id);
-      next.ifPresent(run -> current = new Started(run, current.how(), current.inputHash()));
+      Optional<RunKey> next = runs.findContinuation(lost.workflowId(), id);
+      next.ifPresent(run -> current = new StartResult(run, current.mode(), current.inputHash()));
       if (next.isPresent() || listed.filter(run -> !run.cancelled()).isPresent())
         return Optional.empty();
       return Optional.of(
           listed.isPresent()
-              ? new Outcome.Cancelled(lost, "cancelled")
-              : new Outcome.Failed(lost, unknownOutcome(), Optional.empty()));
-    } catch (IOException | RefusedException e) {
+              ? new RunOutcome.Cancelled(lost, "cancelled")
+              : new RunOutcome.Failed(lost, unknownOutcome(), Optional.empty()));
+    } catch (IOException | BackstayException e) {
       return Optional.empty();
     }
   }
 
-  private static Refusal unknownOutcome() {
-    return Refusal.of(RefusalCode.OUTCOME_UNKNOWN, "the run has ended, but its outcome is unknown")
+  private static ErrorInfo unknownOutcome() {
+    return ErrorInfo.of(ErrorCode.OUTCOME_UNKNOWN, "the run has ended, but its outcome is unknown")
         .found("Temporal lost its record of the run before this command could read the result")
         .next("check the result with 'backstay status', or repeat the command");
   }
 
   private PeriodicTask repeat(String name, PeriodicTask.Body body) {
-    return new PeriodicTask(time, name, askEvery, body).start();
+    return new PeriodicTask(env, name, pollInterval, body).start();
   }
 
-  private void ask(RunKey run) throws InterruptedException {
+  private void poll(RunKey run) throws InterruptedException {
     try {
-      Optional<RunStatus> told = status(run);
-      if (told.isPresent()) status = told;
-      if (isToldByServer(told)) {
-        trouble = Optional.empty();
+      Optional<RunStatus> reported = status(run);
+      if (reported.isPresent()) status = reported;
+      if (isReportedByServer(reported)) {
+        waitReason = Optional.empty();
         return;
       }
-      Optional<WaitingFor> own = trouble(told, connection.runs().waiting(run));
-      trouble = own.isPresent() ? own : troubleOfChildren(run);
+      Optional<RunWaitReason> own = waitReason(reported, connection.runs().retryingActivities(run));
+      waitReason = own.isPresent() ? own : waitReasonOfChildren(run);
     } catch (UnreachableException e) {
-      trouble = Optional.of(WaitingFor.answerOf("Temporal", e));
+      waitReason = Optional.of(RunWaitReason.unreachable("Temporal", e));
     }
   }
 
@@ -171,61 +171,62 @@ final class RunFollower {
    * What a child run is waiting for, in a run for several volumes. Only the oldest children are
    * checked, because a stuck child soon becomes one of them.
    */
-  private Optional<WaitingFor> troubleOfChildren(RunKey run)
+  private Optional<RunWaitReason> waitReasonOfChildren(RunKey run)
       throws UnreachableException, InterruptedException {
-    if (time.now().isBefore(nextChildCheck)) return childTrouble;
-    nextChildCheck = time.now().plus(CHECK_CHILDREN_EVERY);
-    childTrouble = Optional.empty();
+    if (env.now().isBefore(nextChildCheck)) return childWaitReason;
+    nextChildCheck = env.now().plus(CHILD_CHECK_INTERVAL);
+    childWaitReason = Optional.empty();
     for (RunKey child : connection.runs().children(run).stream().limit(CHILDREN_MAX).toList()) {
-      childTrouble = troubleOf(child).map(waiting -> waiting.in(child.workflowId()));
-      if (childTrouble.isPresent()) break;
+      childWaitReason = waitReasonOf(child).map(waiting -> waiting.inChildRun(child.workflowId()));
+      if (childWaitReason.isPresent()) break;
     }
-    return childTrouble;
+    return childWaitReason;
   }
 
-  private Optional<WaitingFor> troubleOf(RunKey child)
+  private Optional<RunWaitReason> waitReasonOf(RunKey child)
       throws UnreachableException, InterruptedException {
-    Optional<RunStatus> told = status(child);
-    return isToldByServer(told)
-        ? progressAtServer(child.workflowId(), told.get()).flatMap(RunProgress::waiting)
-        : connection.runs().waiting(child).stream().findFirst().map(WaitingFor::of);
+    Optional<RunStatus> reported = status(child);
+    return isReportedByServer(reported)
+        ? progressAtServer(child.workflowId(), reported.get()).flatMap(RunProgress::waiting)
+        : connection.runs().retryingActivities(child).stream().findFirst().map(RunWaitReason::of);
   }
 
   /** The status of the run's active child, if any (as in a recovery), else of the run itself. */
   private Optional<RunStatus> status(RunKey run) throws UnreachableException {
-    Optional<RunStatus> told = connection.runs().status(run);
-    Optional<String> child = told.map(RunStatus::child);
-    if (child.isEmpty()) return told;
+    Optional<RunStatus> reported = connection.runs().status(run);
+    Optional<String> child = reported.map(RunStatus::child);
+    if (child.isEmpty()) return reported;
     Optional<RunStatus> status = status(new RunKey(child.get(), ""));
-    return status.isPresent() ? status : told;
+    return status.isPresent() ? status : reported;
   }
 
   private Optional<RunProgress> snapshot(String id) throws InterruptedException {
     Optional<RunStatus> last = status;
-    if (isToldByServer(last))
-      return progressAtServer(id, last.get()).map(step -> ofRun(last, step));
+    if (isReportedByServer(last))
+      return progressAtServer(id, last.get()).map(step -> toOverallProgress(last, step));
     String step = last.map(RunStatus::step).orElse("starting");
-    return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, trouble)));
+    return Optional.of(toOverallProgress(last, new RunProgress(id, step, 0, 0, waitReason)));
   }
 
   /** The progress of the current operation; empty if it has not started on its server yet. */
   private Optional<RunProgress> progressAtServer(String id, RunStatus status)
       throws InterruptedException {
     try {
-      Command watch = new Command.Watch(status.operation(), status.volume());
-      OperationReport report = servers.ask(status.server(), watch, Reply.Operation.class).report();
+      Command watch = new Command.WatchOperation(status.operation(), status.volume());
+      OperationReport report =
+          servers.query(status.server(), watch, Reply.Operation.class).report();
       return Optional.of(
           new RunProgress(
               id,
               status.step(),
               report.bytesDone(),
               report.bytesTotal(),
-              report.waiting().map(WaitingFor::of)));
+              report.waiting().map(RunWaitReason::of)));
     } catch (IOException e) {
       return Optional.of(
           new RunProgress(
-              id, status.step(), 0, 0, Optional.of(WaitingFor.answerOf(status.server(), e))));
-    } catch (RefusedException e) {
+              id, status.step(), 0, 0, Optional.of(RunWaitReason.unreachable(status.server(), e))));
+    } catch (BackstayException e) {
       return Optional.empty();
     }
   }
@@ -233,27 +234,27 @@ final class RunFollower {
   /**
    * Converts the progress of a step to that of the whole run, if the run knows the step's share.
    */
-  static RunProgress ofRun(Optional<RunStatus> status, RunProgress step) {
+  static RunProgress toOverallProgress(Optional<RunStatus> status, RunProgress step) {
     return status
         .map(RunStatus::share)
-        .map(share ->
+        .map(progressSlice ->
             new RunProgress(
                 step.workflowId(),
                 step.step(),
-                share.doneAt(step.bytesDone(), step.bytesTotal()),
-                share.totalBytes(),
+                progressSlice.overallBytesDone(step.bytesDone(), step.bytesTotal()),
+                progressSlice.totalBytes(),
                 step.waiting()))
         .orElse(step);
   }
 
-  private static boolean isToldByServer(Optional<RunStatus> told) {
-    return told.map(RunStatus::operation).isPresent();
+  private static boolean isReportedByServer(Optional<RunStatus> reported) {
+    return reported.map(RunStatus::operation).isPresent();
   }
 
   /** Why an activity is waiting, for steps such as planning that have no operation (rule K4). */
-  static Optional<WaitingFor> trouble(
-      Optional<RunStatus> told, List<RunDescription.Waiting> activities) {
-    Optional<WaitingFor> waiting = activities.stream().findFirst().map(WaitingFor::of);
-    return waiting.isPresent() || told.isPresent() ? waiting : Optional.of(A_WORKER);
+  static Optional<RunWaitReason> waitReason(
+      Optional<RunStatus> reported, List<RunDescription.RetryingActivity> activities) {
+    Optional<RunWaitReason> waiting = activities.stream().findFirst().map(RunWaitReason::of);
+    return waiting.isPresent() || reported.isPresent() ? waiting : Optional.of(A_WORKER);
   }
 }

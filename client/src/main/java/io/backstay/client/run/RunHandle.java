@@ -1,13 +1,13 @@
 package io.backstay.client.run;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Outcome;
 import io.backstay.worker.RunKey;
-import io.backstay.worker.Started;
+import io.backstay.worker.RunOutcome;
+import io.backstay.worker.StartResult;
 import io.backstay.workflow.restore.RestoreWorkflow;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,13 +20,13 @@ import java.util.function.Consumer;
  * @param <R> the result type
  */
 public final class RunHandle<R> {
-  private static final Duration ASK_EVERY = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
-  private final Connection connection;
-  private final Started started;
+  private final ClientConnection connection;
+  private final StartResult started;
   private final Class<R> type;
 
-  RunHandle(Connection connection, Started started, Class<R> type) {
+  RunHandle(ClientConnection connection, StartResult started, Class<R> type) {
     this.connection = connection;
     this.started = started;
     this.type = type;
@@ -37,17 +37,17 @@ public final class RunHandle<R> {
   }
 
   /** Whether the run is new, or was already running with the same input. */
-  public Started.How how() {
-    return started.how();
+  public StartResult.Mode startMode() {
+    return started.mode();
   }
 
   /**
    * Waits indefinitely for the run to finish, even while Temporal is down.
    *
-   * @throws RefusedException if the run failed or was cancelled
+   * @throws BackstayException if the run failed or was cancelled
    */
-  public Completed<R> await() throws RefusedException, IOException, InterruptedException {
-    return await(ASK_EVERY, _ -> {});
+  public CompletedRun<R> await() throws BackstayException, IOException, InterruptedException {
+    return await(POLL_INTERVAL, _ -> {});
   }
 
   /**
@@ -55,37 +55,38 @@ public final class RunHandle<R> {
    *
    * @param progress called on another thread
    */
-  public Completed<R> await(Duration interval, Consumer<RunProgress> progress)
-      throws RefusedException, IOException, InterruptedException {
-    Outcome outcome = new RunFollower(connection, interval, progress).follow(started);
-    if (!(outcome instanceof Outcome.Completed done)) throw new RefusedException(refusal(outcome));
-    return new Completed<>(done.run().workflowId(), done.run().runId(), done.as(type));
+  public CompletedRun<R> await(Duration interval, Consumer<RunProgress> progress)
+      throws BackstayException, IOException, InterruptedException {
+    RunOutcome outcome = new RunFollower(connection, interval, progress).follow(started);
+    if (!(outcome instanceof RunOutcome.Completed done))
+      throw new BackstayException(error(outcome));
+    return new CompletedRun<>(done.run().workflowId(), done.run().runId(), done.resultAs(type));
   }
 
   /** Whether the run finishes within this time, with any outcome. */
-  public boolean endsWithin(Duration limit) throws UnreachableException {
+  public boolean awaitEnd(Duration limit) throws UnreachableException {
     return connection.runs().await(started, limit).isPresent();
   }
 
-  static Refusal refusal(Outcome outcome) {
+  static ErrorInfo error(RunOutcome outcome) {
     return switch (outcome) {
-      case Outcome.Failed failed -> failed.refusal();
-      case Outcome.Cancelled cancelled ->
-          Refusal.of(RefusalCode.CANCELLED, "the run was cancelled")
+      case RunOutcome.Failed failed -> failed.error();
+      case RunOutcome.Cancelled cancelled ->
+          ErrorInfo.of(ErrorCode.CANCELLED, "the run was cancelled")
               .found(cancelled.reason())
-              .next(left(cancelled.run().workflowId()));
-      case Outcome.Terminated terminated ->
-          Refusal.of(RefusalCode.CANCELLED, "the run was terminated")
+              .next(describeLeftovers(cancelled.run().workflowId()));
+      case RunOutcome.Terminated terminated ->
+          ErrorInfo.of(ErrorCode.CANCELLED, "the run was terminated")
               .found(terminated.reason())
               .next("repeat the command to resume");
-      case Outcome.Completed completed ->
+      case RunOutcome.Completed completed ->
           throw new IllegalStateException(completed.run() + " was not refused");
     };
   }
 
   /** Explains which data remains on disk after a run is cancelled. */
-  public static String left(String workflowId) {
-    return RestoreWorkflow.Input.target(workflowId)
+  public static String describeLeftovers(String workflowId) {
+    return RestoreWorkflow.Input.targetFromId(workflowId)
         .map(
             "the data written so far remains in %1$s.partial, or in %1$s if that target already existed; repeat the command to resume"
                 ::formatted)

@@ -1,6 +1,6 @@
 package io.backstay.client.run;
 
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.RunWaitReason;
 import java.util.Optional;
 
 /**
@@ -15,4 +15,4 @@ public record RunProgress(
     String step,
     long bytesDone,
     long bytesTotal,
-    Optional<WaitingFor> waiting) {}
+    Optional<RunWaitReason> waiting) {}

@@ -1,14 +1,14 @@
 package io.backstay.client.run;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.RunWaitReason;
 import io.backstay.model.OperationReport;
 import io.backstay.model.StuckRun;
 import io.backstay.wire.Cbor;
-import io.backstay.worker.Outcome;
 import io.backstay.worker.RunDescription;
-import io.backstay.worker.RunRow;
+import io.backstay.worker.RunListEntry;
+import io.backstay.worker.RunOutcome;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.core.RunStatus;
 import java.time.Instant;
@@ -33,7 +33,7 @@ public record RunReport(
     String runId,
     String workflowType,
     Optional<String> volume,
-    RunRow.State state,
+    RunListEntry.State state,
     Instant started,
     Optional<Instant> ended,
     Set<StuckRun.Cause> flags,
@@ -44,10 +44,10 @@ public record RunReport(
     Optional<String> server,
     Optional<String> operation,
     Optional<Progress> progress,
-    List<WaitingFor> waiting,
+    List<RunWaitReason> waiting,
     Optional<String> alarm,
     Optional<JsonNode> result,
-    Optional<Failure> error,
+    Optional<CommandError> error,
     List<EarlierRun> earlier) {
 
   /** The progress of the current step's operation. */
@@ -75,14 +75,14 @@ public record RunReport(
   static RunReport of(
       RunDescription run,
       Optional<OperationReport> operation,
-      List<WaitingFor> more,
+      List<RunWaitReason> more,
       List<EarlierRun> earlier) {
-    RunRow row = run.row();
-    Set<WaitingFor> waiting = new LinkedHashSet<>(more);
+    RunListEntry row = run.row();
+    Set<RunWaitReason> waiting = new LinkedHashSet<>(more);
     operation
         .flatMap(OperationReport::waiting)
-        .ifPresent(waitingFor -> waiting.add(WaitingFor.of(waitingFor)));
-    run.waiting().forEach(waitingFor -> waiting.add(WaitingFor.of(waitingFor)));
+        .ifPresent(waitingFor -> waiting.add(RunWaitReason.of(waitingFor)));
+    run.waiting().forEach(waitingFor -> waiting.add(RunWaitReason.of(waitingFor)));
     return new RunReport(
         row.run().workflowId(),
         row.run().runId(),
@@ -106,23 +106,24 @@ public record RunReport(
         earlier);
   }
 
-  static Optional<JsonNode> result(Outcome outcome) {
-    return outcome instanceof Outcome.Completed completed
+  static Optional<JsonNode> result(RunOutcome outcome) {
+    return outcome instanceof RunOutcome.Completed completed
         ? Optional.of(completed.result())
         : Optional.empty();
   }
 
-  static Optional<Failure> error(Outcome outcome) {
-    return outcome instanceof Outcome.Completed
+  static Optional<CommandError> error(RunOutcome outcome) {
+    return outcome instanceof RunOutcome.Completed
         ? Optional.empty()
-        : Optional.of(Failure.of(RunHandle.refusal(outcome)));
+        : Optional.of(CommandError.of(RunHandle.error(outcome)));
   }
 
   /** The result as the workflow's result type; empty if it is absent or in an unknown format. */
   public Optional<Object> typedResult() {
     try {
-      return RunType.named(workflowType)
-          .flatMap(type -> result.map(json -> Cbor.json().convertValue(json, type.result())));
+      return RunType.byName(workflowType)
+          .flatMap(
+              type -> result.map(json -> Cbor.jsonMapper().convertValue(json, type.resultType())));
     } catch (IllegalArgumentException e) {
       return Optional.empty(); // The result was written by a different release.
     }

@@ -1,31 +1,31 @@
 package io.backstay.client.schedule;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import io.backstay.client.connection.BucketCalls;
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.VolumeRecords;
-import io.backstay.client.point.ArchivePoints;
+import io.backstay.client.connection.BucketRpcClient;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.point.PointBrowser;
 import io.backstay.client.point.RemovalPreview;
-import io.backstay.client.run.Completed;
-import io.backstay.client.run.Follower;
+import io.backstay.client.run.CompletedRun;
+import io.backstay.client.run.RunAwaiter;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
 import io.backstay.diagnosis.CopyRetention;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.policy.BucketChoice;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.BucketResolver;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
-import io.backstay.worker.CatalogSchedules;
+import io.backstay.wire.ServerRpc;
+import io.backstay.worker.CatalogScheduleStore;
 import io.backstay.workflow.retention.RetainWorkflow;
 import io.backstay.workflow.retention.SetRetentionWorkflow;
-import io.backstay.workflow.retention.SharedRetentions;
+import io.backstay.workflow.retention.SharedRetentionLookup;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -39,10 +39,10 @@ import java.util.Optional;
  * archive.
  */
 public final class RetentionClient {
-  private final Connection connection;
-  private final Servers servers;
+  private final ClientConnection connection;
+  private final ServerRpc servers;
 
-  public RetentionClient(Connection connection) {
+  public RetentionClient(ClientConnection connection) {
     this.connection = connection;
     this.servers = connection.servers();
   }
@@ -50,18 +50,18 @@ public final class RetentionClient {
   /**
    * @param retention empty if the archive is unreachable
    */
-  public record Copy(String volume, String archive, Optional<CopyRetention> retention) {}
+  public record CopyPolicy(String volume, String archive, Optional<CopyRetention> retention) {}
 
   /** Returns the policy for every copy of these volumes. Unknown names are skipped. */
-  public List<Copy> describe(Collection<String> volumes)
-      throws RefusedException, IOException, InterruptedException {
-    List<ProtectionRecord> records =
+  public List<CopyPolicy> describe(Collection<String> volumes)
+      throws BackstayException, IOException, InterruptedException {
+    List<VolumeRecord> records =
         volumes.stream().map(servers.catalog().volumes()::get).filter(Objects::nonNull).toList();
-    RetentionSurvey survey = RetentionSurvey.of(servers, connection.time(), records);
-    List<Copy> copies = new ArrayList<>();
-    for (ProtectionRecord record : records)
-      for (String archive : record.copies())
-        copies.add(new Copy(record.volume(), archive, survey.at(record, archive)));
+    RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), records);
+    List<CopyPolicy> copies = new ArrayList<>();
+    for (VolumeRecord record : records)
+      for (String archive : record.allArchives())
+        copies.add(new CopyPolicy(record.volume(), archive, survey.retentionAt(record, archive)));
     return copies;
   }
 
@@ -71,11 +71,11 @@ public final class RetentionClient {
    * @param listFrom gid at which the preview rows start
    */
   public RemovalPreview preview(String volume, String archive, long listFrom)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     String at = archive(record, archive);
     Optional<RetentionPolicy> shared =
-        SharedRetentions.policy(new CatalogSchedules(servers).all(), record, at);
+        SharedRetentionLookup.findPolicy(new CatalogScheduleStore(servers).all(), record, at);
     return preview(
         record, at, new Command.PlanRetention(volume, Optional.empty(), shared, listFrom));
   }
@@ -83,97 +83,97 @@ public final class RetentionClient {
   /** What the given policy would remove now. */
   public RemovalPreview preview(
       String volume, String archive, RetentionPolicy policy, long listFrom)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     var plan = new Command.PlanRetention(volume, Optional.of(policy), Optional.empty(), listFrom);
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     return preview(record, archive(record, archive), plan);
   }
 
-  private RemovalPreview preview(ProtectionRecord record, String copy, Command.PlanRetention plan)
-      throws RefusedException, IOException, InterruptedException {
-    if (record.copies().contains(copy))
-      return RemovalPreview.ask(servers, record.volume(), copy, plan);
-    var fates =
-        servers.ask(
-            actingFor(copy, record),
+  private RemovalPreview preview(VolumeRecord record, String copy, Command.PlanRetention plan)
+      throws BackstayException, IOException, InterruptedException {
+    if (record.allArchives().contains(copy))
+      return RemovalPreview.query(servers, record.volume(), copy, plan);
+    var decisionList =
+        servers.query(
+            responsibleArchive(copy, record),
             new BucketCommand.PlanBucketRetention(copy, plan),
-            Reply.Fates.class);
-    return new RemovalPreview(record.volume(), copy, fates.summary());
+            Reply.RemovalDecisionList.class);
+    return new RemovalPreview(record.volume(), copy, decisionList.summary());
   }
 
-  private String actingFor(String bucket, ProtectionRecord record)
-      throws RefusedException, IOException, InterruptedException {
-    return new BucketCalls(servers)
-        .choice(new Command.ListVolumes(record.volume()))
-        .forVolume(bucket, record);
+  private String responsibleArchive(String bucket, VolumeRecord record)
+      throws BackstayException, IOException, InterruptedException {
+    return new BucketRpcClient(servers)
+        .resolver(new Command.ListVolumes(record.volume()))
+        .archiveForVolume(bucket, record);
   }
 
   /** Removes the points that the current policy does not keep. */
   public RunHandle<RetainWorkflow.Result> apply(String volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     Optional<String> shared =
-        SharedRetentions.grant(
-            new CatalogSchedules(servers).all(), record, archive(record, archive));
+        SharedRetentionLookup.findGrant(
+            new CatalogScheduleStore(servers).all(), record, archive(record, archive));
     return new RunClient(connection)
         .start(new RetainWorkflow.Input(volume, archive, shared.orElse(null)));
   }
 
   /** A policy that the archive has stored. In JSON, both parts are flattened into one object. */
-  public record Stored(
-      @JsonUnwrapped Completed<SetRetentionWorkflow.Result> run,
-      @JsonUnwrapped RetentionOutcome outcome) {}
+  public record SetResult(
+      @JsonUnwrapped CompletedRun<SetRetentionWorkflow.Result> run,
+      @JsonUnwrapped RetentionChangeReport outcome) {}
 
   /**
    * Stores a policy, and makes sure that a schedule applies it every day.
    *
    * @param policy empty to keep all points
    */
-  public Stored set(
+  public SetResult set(
       String volume,
       String archive,
       Optional<RetentionPolicy> policy,
       long listFrom,
-      Follower follower)
-      throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = VolumeRecords.find(servers, volume);
+      RunAwaiter runAwaiter)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = VolumeLookup.find(servers, volume);
     String at = archive(record, archive);
     Optional<RemovalPreview> preview = Optional.empty();
     if (policy.isPresent()) {
       preview = Optional.of(preview(volume, at, policy.get(), listFrom));
       // Create the schedule first, so that an interrupted call never leaves a policy without a
       // schedule.
-      if (addSchedule(new CatalogSchedules(servers), record, at))
+      if (addSchedule(new CatalogScheduleStore(servers), record, at))
         connection.runs().schedules(servers).reconcile();
     }
     var run =
-        follower.follow(
+        runAwaiter.follow(
             new RunClient(connection)
                 .start(new SetRetentionWorkflow.Input(volume, at, policy.orElse(null))));
-    RetentionSurvey survey = RetentionSurvey.of(servers, connection.time(), List.of(record));
-    return new Stored(
-        run, RetentionOutcome.of(survey, record, at, preview, connection.time().now()));
+    RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), List.of(record));
+    return new SetResult(
+        run, RetentionChangeReport.of(survey, record, at, preview, connection.env().now()));
   }
 
-  private String archive(ProtectionRecord record, String named)
-      throws RefusedException, IOException, InterruptedException {
-    if (!BucketChoice.mayBeBucket(servers.catalog(), named))
-      return ArchivePoints.of(servers, record, named).archive();
-    actingFor(named, record); // Refuses an unknown name.
+  private String archive(VolumeRecord record, String named)
+      throws BackstayException, IOException, InterruptedException {
+    if (!BucketResolver.mayBeBucket(servers.catalog(), named))
+      return PointBrowser.of(servers, record, named).archive();
+    responsibleArchive(named, record); // Refuses an unknown name.
     return named;
   }
 
   /** Returns false if the copy already has a schedule. */
-  private boolean addSchedule(CatalogSchedules catalog, ProtectionRecord record, String at)
-      throws RefusedException, IOException, InterruptedException {
+  private boolean addSchedule(CatalogScheduleStore catalog, VolumeRecord record, String at)
+      throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = catalog.all();
     if (new RetentionSchedules(schedules).forNewPolicy(record, at).isPresent()) return false;
     try {
-      catalog.write(RetentionSchedules.newAutomatic(at, schedules, connection.time().now()));
+      catalog.write(RetentionSchedules.newAutomatic(at, schedules, connection.env().now()));
       return true;
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       // A concurrent 'retention set' has just added the schedule.
-      if (e.refusal().code() == RefusalCode.VERSION_CONFLICT) return false;
+      if (e.error().code() == ErrorCode.VERSION_CONFLICT) return false;
       throw e;
     }
   }

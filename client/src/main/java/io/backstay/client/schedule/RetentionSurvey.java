@@ -1,17 +1,17 @@
 package io.backstay.client.schedule;
 
-import io.backstay.activity.ServerCalls;
+import io.backstay.activity.ActivityRpcClient;
 import io.backstay.diagnosis.CopyRetention;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.RetentionSchedules;
-import io.backstay.seam.Time;
-import io.backstay.wire.BucketFacts;
+import io.backstay.seam.Env;
+import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
-import io.backstay.worker.CatalogSchedules;
+import io.backstay.wire.ServerRpc;
+import io.backstay.worker.CatalogScheduleStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Comparator;
@@ -22,28 +22,28 @@ import java.util.Optional;
 /**
  * The retention settings of a set of volumes, fetched with one request per archive.
  *
- * @param heard the replies by archive; unreachable archives are omitted
+ * @param replies the replies by archive; unreachable archives are omitted
  */
-record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes> heard) {
-  public static RetentionSurvey of(Servers servers, Time time, List<ProtectionRecord> records)
-      throws RefusedException, IOException, InterruptedException {
+record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes> replies) {
+  public static RetentionSurvey of(ServerRpc servers, Env env, List<VolumeRecord> records)
+      throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        records.stream().flatMap(record -> record.copies().stream()).distinct().toList();
+        records.stream().flatMap(record -> record.allArchives().stream()).distinct().toList();
     return new RetentionSurvey(
-        new CatalogSchedules(servers).all(),
-        new ServerCalls(servers, time)
-            .askThoseThere(archives, new Command.ListVolumes(), Reply.Volumes.class));
+        new CatalogScheduleStore(servers).all(),
+        new ActivityRpcClient(servers, env)
+            .callAllReachable(archives, new Command.ListVolumes(), Reply.Volumes.class));
   }
 
   /** Empty if the archive was unreachable. */
-  public Optional<CopyRetention> at(ProtectionRecord record, String archive) {
-    return facts(record, archive).map(facts -> CopyRetention.of(record, archive, facts, schedules));
+  public Optional<CopyRetention> retentionAt(VolumeRecord record, String archive) {
+    return info(record, archive).map(info -> CopyRetention.of(record, archive, info, schedules));
   }
 
   /** When the automatic schedule first runs for this copy; empty if the copy is not covered. */
-  public Optional<Instant> firstRun(ProtectionRecord record, String archive) {
-    return facts(record, archive)
-        .flatMap(Reply.RetentionFacts::automaticFrom)
+  public Optional<Instant> firstRun(VolumeRecord record, String archive) {
+    return info(record, archive)
+        .flatMap(Reply.RetentionInfo::automaticFrom)
         .flatMap(from ->
             new RetentionSchedules(schedules)
                 .forNewPolicy(record, archive)
@@ -51,17 +51,17 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
   }
 
   /** An archive that has not received the volume yet has no policy for it. */
-  private Optional<Reply.RetentionFacts> facts(ProtectionRecord record, String archive) {
-    if (!record.copies().contains(archive))
-      return heard.values().stream()
-          .flatMap(
-              all -> all.bucket(archive).flatMap(bucket -> bucket.copy(record.volume())).stream())
+  private Optional<Reply.RetentionInfo> info(VolumeRecord record, String archive) {
+    if (!record.allArchives().contains(archive))
+      return replies.values().stream()
+          .flatMap(all ->
+              all.bucket(archive).flatMap(bucket -> bucket.findCopy(record.volume())).stream())
           .max(Comparator.comparing(copy -> copy.uploaded().orElse(Instant.MIN)))
-          .map(BucketFacts.Copy::retention);
-    return Optional.ofNullable(heard.get(archive))
+          .map(BucketInfo.BucketCopy::retention);
+    return Optional.ofNullable(replies.get(archive))
         .map(all ->
             all.find(record.volume())
-                .map(Reply.VolumeFacts::retention)
-                .orElse(Reply.RetentionFacts.NONE));
+                .map(Reply.VolumeInfo::retention)
+                .orElse(Reply.RetentionInfo.NONE));
   }
 }

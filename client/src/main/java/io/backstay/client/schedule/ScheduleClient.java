@@ -1,21 +1,21 @@
 package io.backstay.client.schedule;
 
-import io.backstay.client.connection.BucketCalls;
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.BucketRpcClient;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.NoOperatorKeyException;
-import io.backstay.client.connection.Partial;
-import io.backstay.model.MachineAccess;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VmReadPermission;
 import io.backstay.policy.IdleSchedule;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.CatalogSchedules;
-import io.backstay.worker.Runs;
-import io.backstay.worker.Schedules;
-import io.backstay.workflow.core.Grants;
+import io.backstay.worker.CatalogScheduleStore;
+import io.backstay.worker.ScheduleReconciler;
+import io.backstay.worker.TemporalRunClient;
+import io.backstay.workflow.core.GrantCodec;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -31,43 +31,43 @@ import java.util.function.Function;
  * be changed even while Temporal is unreachable; the worker updates Temporal later.
  */
 public final class ScheduleClient {
-  private final Connection connection;
-  private final CatalogSchedules all;
+  private final ClientConnection connection;
+  private final CatalogScheduleStore store;
 
-  public ScheduleClient(Connection connection) {
+  public ScheduleClient(ClientConnection connection) {
     this.connection = connection;
-    this.all = new CatalogSchedules(connection.servers());
+    this.store = new CatalogScheduleStore(connection.servers());
   }
 
   /** All schedules. Their runs are unknown if Temporal is unreachable. */
-  public Partial<List<ListedSchedule>> list()
-      throws RefusedException, IOException, InterruptedException {
-    List<ScheduleRecord> records = all.all();
+  public PartialResult<List<ScheduleSummary>> list()
+      throws BackstayException, IOException, InterruptedException {
+    List<ScheduleRecord> records = store.all();
     try {
-      Schedules temporal = temporal();
-      Runs runs = connection.runs();
-      List<ListedSchedule> rows = new ArrayList<>();
+      ScheduleReconciler temporal = temporal();
+      TemporalRunClient runs = connection.runs();
+      List<ScheduleSummary> rows = new ArrayList<>();
       for (ScheduleRecord record : records)
-        rows.add(ListedSchedule.of(record, temporal.found(record.name()), runs));
-      return new Partial<>(rows, Map.of());
+        rows.add(ScheduleSummary.of(record, temporal.findState(record.name()), runs));
+      return new PartialResult<>(rows, Map.of());
     } catch (UnreachableException e) {
       String effect =
           e.getCause() instanceof NoOperatorKeyException
               ? "run information is not available"
               : "no runs can start because Temporal is unreachable";
-      return new Partial<>(
-          records.stream().map(ListedSchedule::of).toList(),
+      return new PartialResult<>(
+          records.stream().map(ScheduleSummary::of).toList(),
           Map.of(Peer.TEMPORAL, effect + ": " + e.getMessage()));
     }
   }
 
   /**
    * @param warnings receives a warning for each kind of volume that the schedule will skip
-   * @throws RefusedException {@code already-exists}, or {@code unknown-server} if the schedule
+   * @throws BackstayException {@code already-exists}, or {@code unknown-server} if the schedule
    *     names an unknown archive
    */
-  public Changed add(NewSchedule schedule, Consumer<String> warnings)
-      throws RefusedException, IOException, InterruptedException {
+  public ChangeResult add(ScheduleSpec schedule, Consumer<String> warnings)
+      throws BackstayException, IOException, InterruptedException {
     ScheduleRecord record =
         new ScheduleRecord(
                 schedule.name(),
@@ -77,111 +77,120 @@ public final class ScheduleClient {
                 fields(schedule),
                 schedule.when(),
                 false,
-                connection.time().now())
+                connection.env().now())
             // Each rehearsed VM takes memory from the host's real guests.
-            .withAtOnce(
+            .withConcurrency(
                 schedule
-                    .atOnce()
-                    .or(() -> Optional.of(1).filter(_ -> schedule.kind() == RunKind.DRILL_VM)));
+                    .concurrency()
+                    .or(() ->
+                        Optional.of(1).filter(_ -> schedule.kind() == ScheduledRunKind.DRILL_VM)));
 
-    Optional<String> copy = IdleSchedule.copyOf(record);
-    boolean isForBucket = copy.isPresent() && new BucketCalls(all.servers()).mayExist(copy.get());
-    List<IdleSchedule> idle = IdleSchedule.of(record, all.servers().catalog(), _ -> isForBucket);
+    Optional<String> copy = IdleSchedule.copyName(record);
+    boolean isForBucket =
+        copy.isPresent() && new BucketRpcClient(store.servers()).mayExist(copy.get());
+    List<IdleSchedule> idle =
+        IdleSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
     for (IdleSchedule one : idle)
       if (one.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
-        throw new RefusedException(
-            Refusal.of(RefusalCode.UNKNOWN_SERVER, one.words())
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, one.description())
                 .attempted("add schedule " + record.name())
                 .next("to see all servers: backstay server list"));
-    requireFree(record.name());
+    requireUnusedName(record.name());
     try {
-      all.write(record);
-    } catch (RefusedException e) {
-      if (e.refusal().code() != RefusalCode.VERSION_CONFLICT) throw e;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.ALREADY_EXISTS, "a schedule with that name already exists")
+      store.write(record);
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "a schedule with that name already exists")
               .attempted("add schedule " + record.name())
               .next("remove the existing schedule first, or choose another name"));
     }
-    for (IdleSchedule one : idle) warnings.accept("the schedule was added, but " + one.words());
+    for (IdleSchedule one : idle)
+      warnings.accept("the schedule was added, but " + one.description());
     return publish(record.name(), "added");
   }
 
   /** A rehearsal reads a VM's points on its own host, which an operator must permit (rule V17). */
-  private Map<String, Object> fields(NewSchedule schedule) throws IOException {
-    if (schedule.kind() != RunKind.DRILL_VM) return schedule.with();
+  private Map<String, Object> fields(ScheduleSpec schedule) throws IOException {
+    if (schedule.kind() != ScheduledRunKind.DRILL_VM) return schedule.with();
     Map<String, Object> fields = new TreeMap<>(schedule.with());
-    var access = new MachineAccess(connection.group(), schedule.volumes(), Optional.empty());
-    fields.put("grant", Grants.encode(connection.signer().sign(access)));
+    var access = new VmReadPermission(connection.groupId(), schedule.volumes(), Optional.empty());
+    fields.put("grant", GrantCodec.encode(connection.signer().sign(access)));
     return fields;
   }
 
-  private void requireFree(String name) throws RefusedException {
+  private void requireUnusedName(String name) throws BackstayException {
     try {
-      temporal().requireFree(name);
+      temporal().requireUnusedName(name);
     } catch (UnreachableException e) {
       // The worker will add the schedule when Temporal is reachable again.
     }
   }
 
   /** Stops the schedule from starting runs until {@link #resume}. */
-  public Changed pause(String name) throws RefusedException, IOException, InterruptedException {
-    all.write(all.get(name).paused(true, connection.time().now()));
+  public ChangeResult pause(String name)
+      throws BackstayException, IOException, InterruptedException {
+    store.write(store.get(name).paused(true, connection.env().now()));
     return publish(name, "paused");
   }
 
-  public Changed resume(String name) throws RefusedException, IOException, InterruptedException {
-    all.write(all.get(name).paused(false, connection.time().now()));
+  public ChangeResult resume(String name)
+      throws BackstayException, IOException, InterruptedException {
+    store.write(store.get(name).paused(false, connection.env().now()));
     return publish(name, "resumed");
   }
 
   /** Removes a schedule. The points and copies that its runs created are kept. */
-  public Changed remove(String name) throws RefusedException, IOException, InterruptedException {
-    all.remove(all.get(name).name());
+  public ChangeResult remove(String name)
+      throws BackstayException, IOException, InterruptedException {
+    store.remove(store.get(name).name());
     return publish(name, "removed");
   }
 
   /** Runs a schedule now. Volumes whose last run is still in progress are skipped. */
-  public Changed trigger(String name) throws RefusedException, IOException, InterruptedException {
-    reconciled(name).trigger(name);
-    return new Changed(name, "a run starts now", Optional.empty());
+  public ChangeResult trigger(String name)
+      throws BackstayException, IOException, InterruptedException {
+    reconcile(name).trigger(name);
+    return new ChangeResult(name, "a run starts now", Optional.empty());
   }
 
   /** Catches up on the runs that were missed between two times. */
-  public Changed backfill(String name, Instant from, Instant to)
-      throws RefusedException, IOException, InterruptedException {
-    reconciled(name).backfill(name, from, to);
-    return new Changed(name, "made up", Optional.empty());
+  public ChangeResult backfill(String name, Instant from, Instant to)
+      throws BackstayException, IOException, InterruptedException {
+    reconcile(name).backfill(name, from, to);
+    return new ChangeResult(name, "made up", Optional.empty());
   }
 
-  private Schedules reconciled(String name)
-      throws RefusedException, IOException, InterruptedException {
-    all.get(name);
-    Schedules temporal = temporal();
+  private ScheduleReconciler reconcile(String name)
+      throws BackstayException, IOException, InterruptedException {
+    store.get(name);
+    ScheduleReconciler temporal = temporal();
     temporal.reconcile();
     return temporal;
   }
 
   /** All policies, by name. */
-  public List<ListedPolicy> policies() throws RefusedException, IOException, InterruptedException {
+  public List<PolicySummary> policies()
+      throws BackstayException, IOException, InterruptedException {
     Map<String, List<ScheduleRecord>> parts = new TreeMap<>();
-    for (ScheduleRecord one : all.all())
+    for (ScheduleRecord one : store.all())
       one.policy().ifPresent(name -> parts.computeIfAbsent(name, _ -> new ArrayList<>()).add(one));
     List<String> volumes =
         connection.servers().catalog().volumes().keySet().stream().sorted().toList();
     return parts.entrySet().stream()
-        .map(one -> ListedPolicy.of(one.getKey(), one.getValue(), volumes))
+        .map(one -> PolicySummary.of(one.getKey(), one.getValue(), volumes))
         .toList();
   }
 
   /**
    * Adds all schedules of a policy, or none.
    *
-   * @throws RefusedException {@code already-exists}
+   * @throws BackstayException {@code already-exists}
    */
-  public Changed addPolicy(NewPolicy policy)
-      throws RefusedException, IOException, InterruptedException {
-    write(policy.name(), policy.schedules(connection));
+  public ChangeResult addPolicy(PolicySpec policy)
+      throws BackstayException, IOException, InterruptedException {
+    write(policy.name(), policy.toSchedules(connection));
     return publish(policy.name(), "added");
   }
 
@@ -189,31 +198,33 @@ public final class ScheduleClient {
    * Like {@link #addPolicy}, but does nothing if the policy already exists with these volumes, this
    * interval, these copies and this retention.
    */
-  public void keepPolicy(NewPolicy policy)
-      throws RefusedException, IOException, InterruptedException {
-    Function<List<ScheduleRecord>, ListedPolicy> listed =
-        parts -> ListedPolicy.of(policy.name(), parts, List.of());
+  public void ensurePolicy(PolicySpec policy)
+      throws BackstayException, IOException, InterruptedException {
+    Function<List<ScheduleRecord>, PolicySummary> listed =
+        parts -> PolicySummary.of(policy.name(), parts, List.of());
     List<ScheduleRecord> present =
-        all.all().stream().filter(one -> one.policy().equals(Optional.of(policy.name()))).toList();
+        store.all().stream()
+            .filter(one -> one.policy().equals(Optional.of(policy.name())))
+            .toList();
     if (present.isEmpty()
-        || !listed.apply(present).equals(listed.apply(policy.schedules(connection))))
+        || !listed.apply(present).equals(listed.apply(policy.toSchedules(connection))))
       addPolicy(policy);
   }
 
   private void write(String name, List<ScheduleRecord> schedules)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     List<String> written = new ArrayList<>();
     try {
       for (ScheduleRecord schedule : schedules) {
-        all.write(schedule);
+        store.write(schedule);
         written.add(schedule.name());
       }
-    } catch (RefusedException e) {
-      for (String schedule : written) all.remove(schedule);
-      if (e.refusal().code() != RefusalCode.VERSION_CONFLICT) throw e;
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.ALREADY_EXISTS, "a policy or schedule with that name already exists")
+    } catch (BackstayException e) {
+      for (String schedule : written) store.remove(schedule);
+      if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.ALREADY_EXISTS, "a policy or schedule with that name already exists")
               .attempted("add policy " + name)
               .next("backstay policy remove %s, or choose another name".formatted(name)));
     }
@@ -222,31 +233,31 @@ public final class ScheduleClient {
   /**
    * The volumes, their points and their copies are kept.
    *
-   * @throws RefusedException {@code not-found}
+   * @throws BackstayException {@code not-found}
    */
-  public Changed removePolicy(String name)
-      throws RefusedException, IOException, InterruptedException {
+  public ChangeResult removePolicy(String name)
+      throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> parts =
-        all.all().stream().filter(one -> one.policy().equals(Optional.of(name))).toList();
+        store.all().stream().filter(one -> one.policy().equals(Optional.of(name))).toList();
     if (parts.isEmpty())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "there is no policy '%s'".formatted(name))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no policy '%s'".formatted(name))
               .next("to see all policies: backstay policy list"));
-    for (ScheduleRecord part : parts) all.remove(part.name());
+    for (ScheduleRecord part : parts) store.remove(part.name());
     return publish(name, "removed");
   }
 
-  private Changed publish(String name, String change)
-      throws RefusedException, IOException, InterruptedException {
+  private ChangeResult publish(String name, String change)
+      throws BackstayException, IOException, InterruptedException {
     try {
       temporal().reconcile();
-      return new Changed(name, change, Optional.empty());
+      return new ChangeResult(name, change, Optional.empty());
     } catch (UnreachableException e) {
-      return new Changed(name, change, Optional.of(String.valueOf(e.getMessage())));
+      return new ChangeResult(name, change, Optional.of(String.valueOf(e.getMessage())));
     }
   }
 
-  private Schedules temporal() throws UnreachableException {
+  private ScheduleReconciler temporal() throws UnreachableException {
     return connection.runs().schedules(connection.servers());
   }
 
@@ -255,5 +266,5 @@ public final class ScheduleClient {
    *
    * @param waitsFor why the change has not reached Temporal yet
    */
-  public record Changed(String schedule, String change, Optional<String> waitsFor) {}
+  public record ChangeResult(String schedule, String change, Optional<String> waitsFor) {}
 }

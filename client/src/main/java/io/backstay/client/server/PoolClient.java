@@ -1,21 +1,21 @@
 package io.backstay.client.server;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.ServerAnswers;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
-import io.backstay.client.status.ServerPool;
+import io.backstay.client.status.PoolStatus;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.PoolWork;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.wire.Command;
 import io.backstay.wire.PoolCommand;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.pool.CheckObjectsWorkflow;
 import java.io.IOException;
@@ -28,50 +28,53 @@ import java.util.Optional;
  * that name an archive are refused as {@code unsupported} if it has no pool.
  */
 public final class PoolClient {
-  private final Connection connection;
-  private final Servers servers;
+  private final ClientConnection connection;
+  private final ServerRpc servers;
 
-  public PoolClient(Connection connection) {
+  public PoolClient(ClientConnection connection) {
     this.connection = connection;
     this.servers = connection.servers();
   }
 
   /** The pools of all archives that have one. */
-  public Partial<List<ServerPool>> all() throws IOException, InterruptedException {
-    List<String> archives = ServerAnswers.names(servers, Role.ARCHIVE);
-    var told =
-        ServerAnswers.ask(servers, archives, new Command.Describe(), Reply.ServerFacts.class);
-    List<ServerPool> pools = new ArrayList<>();
-    told.answers()
+  public PartialResult<List<PoolStatus>> list() throws IOException, InterruptedException {
+    List<String> archives = FanOutResult.serverNames(servers, Role.ARCHIVE);
+    var reported =
+        FanOutResult.callAll(
+            servers, archives, new Command.DescribeServer(), Reply.ServerInfo.class);
+    List<PoolStatus> pools = new ArrayList<>();
+    reported
+        .replies()
         .forEach(
-            (name, facts) -> facts.pool().ifPresent(pool -> pools.add(new ServerPool(name, pool))));
-    return told.partial(pools);
+            (name, info) -> info.pool().ifPresent(pool -> pools.add(new PoolStatus(name, pool))));
+    return reported.toPartialResult(pools);
   }
 
-  public PoolFacts facts(String archive)
-      throws RefusedException, IOException, InterruptedException {
-    Reply.ServerFacts facts = servers.ask(archive, new Command.Describe(), Reply.ServerFacts.class);
-    if (facts.role() != Role.ARCHIVE)
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, archive + " is not an archive")
-              .found("it is a " + facts.role().word())
+  public PoolInfo info(String archive) throws BackstayException, IOException, InterruptedException {
+    Reply.ServerInfo info =
+        servers.query(archive, new Command.DescribeServer(), Reply.ServerInfo.class);
+    if (info.role() != Role.ARCHIVE)
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, archive + " is not an archive")
+              .found("it is a " + info.role().externalName())
               .next("to see the archives that have a pool: backstay disk status"));
-    return facts.pool().orElseThrow(() -> new RefusedException(PoolCommand.noPool(archive)));
+    return info.pool().orElseThrow(() -> new BackstayException(PoolCommand.noPoolError(archive)));
   }
 
-  /** Prepares a blank disk for {@link #add}. */
-  public void init(String archive, String path)
-      throws RefusedException, IOException, InterruptedException {
+  /** Prepares a blank disk for {@link #addDisk}. */
+  public void initDisk(String archive, String path)
+      throws BackstayException, IOException, InterruptedException {
     Command init = new PoolCommand.InitDisk(path);
     requireOperator();
-    facts(archive);
-    servers.tell(archive, init);
+    info(archive);
+    servers.send(archive, init);
   }
 
   /** Adds an initialized disk. The run lasts until the missing shards are rebuilt. */
-  public RunHandle<ChangeDiskWorkflow.Result> add(String archive, String path)
-      throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDiskWorkflow.Input(archive, PoolWork.Change.ADD, path, false, false));
+  public RunHandle<ChangeDiskWorkflow.Result> addDisk(String archive, String path)
+      throws BackstayException, IOException, InterruptedException {
+    return start(
+        new ChangeDiskWorkflow.Input(archive, PoolWork.DiskAction.ADD, path, false, false));
   }
 
   /**
@@ -80,23 +83,25 @@ public final class PoolClient {
    *
    * @param acceptLoss whether to go ahead although files become unreadable
    */
-  public RunHandle<ChangeDiskWorkflow.Result> fail(
+  public RunHandle<ChangeDiskWorkflow.Result> failDisk(
       String archive, String path, boolean acceptLoss, boolean healthy)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     return start(
-        new ChangeDiskWorkflow.Input(archive, PoolWork.Change.FAIL, path, acceptLoss, healthy));
+        new ChangeDiskWorkflow.Input(archive, PoolWork.DiskAction.FAIL, path, acceptLoss, healthy));
   }
 
   /** Moves a disk's shards to the other disks, after which it leaves the pool. */
-  public RunHandle<ChangeDiskWorkflow.Result> drain(String archive, String path)
-      throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDiskWorkflow.Input(archive, PoolWork.Change.DRAIN, path, false, false));
+  public RunHandle<ChangeDiskWorkflow.Result> drainDisk(String archive, String path)
+      throws BackstayException, IOException, InterruptedException {
+    return start(
+        new ChangeDiskWorkflow.Input(archive, PoolWork.DiskAction.DRAIN, path, false, false));
   }
 
   /** Makes the pool repair at full speed, without waiting for missing disks. Returns at once. */
-  public void repairNow(String archive) throws RefusedException, IOException, InterruptedException {
+  public void repairNow(String archive)
+      throws BackstayException, IOException, InterruptedException {
     requireOperator();
-    servers.tell(archive, new PoolCommand.RepairPool());
+    servers.send(archive, new PoolCommand.RepairPool());
   }
 
   /**
@@ -104,19 +109,19 @@ public final class PoolClient {
    *
    * @param after the last object of the previous page
    */
-  public List<Reply.PoolObject> objects(String archive, String volume, Optional<String> after)
-      throws RefusedException, IOException, InterruptedException {
+  public List<Reply.PoolObject> listObjects(String archive, String volume, Optional<String> after)
+      throws BackstayException, IOException, InterruptedException {
     Command list = new PoolCommand.ListObjects(volume, after);
     if (after.isEmpty()) {
       requireOperator();
       requireAvailable(archive);
     }
-    return servers.ask(archive, list, Reply.PoolObjects.class).objects();
+    return servers.query(archive, list, Reply.PoolObjects.class).objects();
   }
 
   /** Verifies or repairs a file, or all files of a volume. */
-  public RunHandle<CheckObjectsWorkflow.Result> check(CheckObjectsWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
+  public RunHandle<CheckObjectsWorkflow.Result> checkObjects(CheckObjectsWorkflow.Input input)
+      throws BackstayException, IOException, InterruptedException {
     requireAvailable(input.archive());
     return new RunClient(connection).start(input);
   }
@@ -127,18 +132,18 @@ public final class PoolClient {
   }
 
   private void requireAvailable(String archive)
-      throws RefusedException, IOException, InterruptedException {
-    PoolFacts pool = facts(archive);
-    if (pool.state() != PoolFacts.State.UNAVAILABLE) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the pool of %s is unavailable".formatted(archive))
+      throws BackstayException, IOException, InterruptedException {
+    PoolInfo pool = info(archive);
+    if (pool.state() != PoolInfo.State.UNAVAILABLE) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the pool of %s is unavailable".formatted(archive))
             .found(pool.reason())
             .next("backstay disk status " + archive));
   }
 
   private RunHandle<ChangeDiskWorkflow.Result> start(ChangeDiskWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
-    facts(input.archive());
+      throws BackstayException, IOException, InterruptedException {
+    info(input.archive());
     return new RunClient(connection).start(input);
   }
 }

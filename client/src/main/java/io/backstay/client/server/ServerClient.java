@@ -1,21 +1,21 @@
 package io.backstay.client.server;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.Partial;
-import io.backstay.model.GivenCommand;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
-import io.backstay.wire.CatalogFacts;
+import io.backstay.model.SignedContent;
+import io.backstay.wire.CatalogInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Command.WriteServer;
 import io.backstay.wire.Membership;
-import io.backstay.wire.Protocol;
+import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.DrainPreview;
 import io.backstay.workflow.placement.DrainWorkflow;
@@ -37,16 +37,16 @@ public final class ServerClient {
   /** A dead host must not delay each command for long. */
   private static final Duration LOG_MAX = Duration.ofSeconds(2);
 
-  private final Connection connection;
-  private final Servers servers;
+  private final ClientConnection connection;
+  private final ServerRpc servers;
 
-  public ServerClient(Connection connection) {
+  public ServerClient(ClientConnection connection) {
     this.connection = connection;
     this.servers = connection.servers();
   }
 
   /** All servers in the catalog. Uses the newest cached copy if the catalog is unreachable. */
-  public List<ServerRecord> all() throws IOException, InterruptedException {
+  public List<ServerRecord> list() throws IOException, InterruptedException {
     return servers.catalog().servers();
   }
 
@@ -56,7 +56,7 @@ public final class ServerClient {
   }
 
   /** Whether the catalog server is reachable. */
-  public boolean catalogAnswers() throws IOException, InterruptedException {
+  public boolean isCatalogReachable() throws IOException, InterruptedException {
     try {
       return !servers.catalog().isCopy();
     } catch (UnreachableException e) {
@@ -67,44 +67,46 @@ public final class ServerClient {
   /**
    * Adds, changes and removes labels. Other labels are kept.
    *
-   * @throws RefusedException {@code unknown-server}
+   * @throws BackstayException {@code unknown-server}
    */
-  public Changed label(String server, Map<String, String> labels, List<String> removed)
-      throws RefusedException, IOException, InterruptedException {
-    return change(servers, server, ServerRecord.checked(labels), removed);
+  public LabelChange updateLabels(String server, Map<String, String> labels, List<String> removed)
+      throws BackstayException, IOException, InterruptedException {
+    return compareAndSetLabels(servers, server, ServerRecord.validateLabels(labels), removed);
   }
 
   /** Retries are needed because another client may change the server between our read and write. */
   private static final int TRIES_MAX = 10;
 
   /** Compare-and-set, so that concurrent changes are not lost. */
-  static Changed change(
-      Servers servers, String name, Map<String, String> given, List<String> removed)
-      throws IOException, InterruptedException, RefusedException {
+  static LabelChange compareAndSetLabels(
+      ServerRpc servers, String name, Map<String, String> given, List<String> removed)
+      throws IOException, InterruptedException, BackstayException {
     for (int tries = 1; ; tries++) {
       Reply.CatalogRecords records =
-          servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
-      ServerRecord before = records.server(name).orElseThrow(() -> unknown(records, name));
+          servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+      ServerRecord before =
+          records.server(name).orElseThrow(() -> unknownServerError(records, name));
       Map<String, String> labels = new TreeMap<>(before.labels());
       labels.putAll(given);
       labels.keySet().removeAll(removed);
       ServerRecord after = before.withLabels(labels);
-      Changed changed = new Changed(name, after.labels(), before.labels());
+      LabelChange changed = new LabelChange(name, after.labels(), before.labels());
       if (after.equals(before)) return changed;
       Reply reply =
-          servers.call(Servers.CATALOG, new WriteServer(after, records.serverVersions().get(name)));
+          servers.call(
+              ServerRpc.CATALOG, new WriteServer(after, records.serverVersions().get(name)));
       boolean conflict =
           reply instanceof Reply.Refused refused
-              && refused.refusal().code() == RefusalCode.VERSION_CONFLICT;
+              && refused.error().code() == ErrorCode.VERSION_CONFLICT;
       if (conflict && tries < TRIES_MAX) continue;
-      if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+      if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
       return changed;
     }
   }
 
-  private static RefusedException unknown(Reply.CatalogRecords records, String name) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(name))
+  private static BackstayException unknownServerError(Reply.CatalogRecords records, String name) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(name))
             .found(
                 records.servers().stream()
                     .map(ServerRecord::name)
@@ -114,93 +116,94 @@ public final class ServerClient {
   }
 
   /** Stores a server's new address. */
-  public void readdress(ServerRecord moved)
-      throws RefusedException, IOException, InterruptedException {
+  public void updateAddress(ServerRecord moved)
+      throws BackstayException, IOException, InterruptedException {
     long version = records().serverVersions().getOrDefault(moved.name(), 0L);
-    servers.tell(Servers.CATALOG, new Command.WriteServer(moved, version));
+    servers.send(ServerRpc.CATALOG, new Command.WriteServer(moved, version));
   }
 
   /** Switches the group to the newest protocol. From then on, older servers are rejected. */
-  public void finishUpgrade() throws RefusedException, IOException, InterruptedException {
+  public void finishUpgrade() throws BackstayException, IOException, InterruptedException {
     Reply.CatalogRecords records = records();
-    ServerRecord first = records.membership().first().orElseThrow();
+    ServerRecord first = records.membership().firstHostNode().orElseThrow();
     long version = records.serverVersions().getOrDefault(first.name(), 0L);
-    servers.tell(
-        Servers.CATALOG,
-        new Command.WriteServer(first.withProtocol(Protocol.VERSION_MAX), version));
+    servers.send(
+        ServerRpc.CATALOG,
+        new Command.WriteServer(first.withProtocol(ProtocolVersion.VERSION_MAX), version));
   }
 
   private Reply.CatalogRecords records()
-      throws RefusedException, IOException, InterruptedException {
-    return servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+      throws BackstayException, IOException, InterruptedException {
+    return servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
   }
 
   /** For each volume that depends on the server, the first step that a drain would take. */
   public List<DrainPreview> previewDrain(DrainWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
-    return DrainPreview.of(servers, connection.time(), input);
+      throws BackstayException, IOException, InterruptedException {
+    return DrainPreview.of(servers, connection.env(), input);
   }
 
   /** The volumes and exports of these servers that NBD clients are using. */
-  public UsedDisks usedDisks(Collection<ServerRecord> where, UsedDisks.Outage outage)
+  public DisksInUse disksInUse(Collection<ServerRecord> where, DisksInUse.OutageKind outage)
       throws InterruptedException {
-    return UsedDisks.at(servers, where, outage);
+    return DisksInUse.query(servers, where, outage);
   }
 
   /**
-   * @throws RefusedException if the server has an open export, or has clients on a volume that the
+   * @throws BackstayException if the server has an open export, or has clients on a volume that the
    *     catalog does not list
    */
   public void requireUnused(String server)
-      throws RefusedException, IOException, InterruptedException {
-    UsedServer.requireUnused(servers, server);
+      throws BackstayException, IOException, InterruptedException {
+    ServerUsageChecker.requireUnused(servers, server);
   }
 
   /**
    * Removes a host and all its servers from the catalog.
    *
-   * @throws RefusedException if a volume or a schedule needs one of these servers
+   * @throws BackstayException if a volume or a schedule needs one of these servers
    */
-  public void removeHost(String host) throws RefusedException, IOException, InterruptedException {
-    servers.tell(Servers.CATALOG, new Command.RemoveHost(host));
+  public void removeHost(String host) throws BackstayException, IOException, InterruptedException {
+    servers.send(ServerRpc.CATALOG, new Command.RemoveHost(host));
   }
 
   /**
    * Reconnects a server whose history has diverged from the catalog's. The server's data is
    * quarantined, not deleted.
    *
-   * @throws RefusedException {@code wrong-state} if the server has not diverged
+   * @throws BackstayException {@code wrong-state} if the server has not diverged
    */
-  public Rejoined rejoin(String server) throws RefusedException, IOException, InterruptedException {
-    CatalogFacts facts =
+  public RejoinResult rejoin(String server)
+      throws BackstayException, IOException, InterruptedException {
+    CatalogInfo info =
         servers
-            .ask(server, new Command.Describe(), Reply.ServerFacts.class)
+            .query(server, new Command.DescribeServer(), Reply.ServerInfo.class)
             .catalog()
             .filter(known -> known.other().isPresent())
             .orElseThrow(() ->
-                new RefusedException(
-                    Refusal.of(
-                            RefusalCode.WRONG_STATE, server + " has not diverged from the catalog")
+                new BackstayException(
+                    ErrorInfo.of(
+                            ErrorCode.WRONG_STATE, server + " has not diverged from the catalog")
                         .attempted("let %s rejoin the group".formatted(server))
                         .next("backstay doctor")));
-    String history = facts.other().orElseThrow().history().id();
-    servers.tell(server, new Command.Rejoin(history));
-    return new Rejoined(server, facts.known().history().id(), history);
+    String history = info.other().orElseThrow().history().id();
+    servers.send(server, new Command.Rejoin(history));
+    return new RejoinResult(server, info.known().history().id(), history);
   }
 
   /** Sends the new operator list to all servers. Returns the reason for each unreachable server. */
-  public Map<String, String> announceOperators(Signed operators)
-      throws RefusedException, IOException, InterruptedException {
+  public Map<String, String> announceOperators(SignedContent operators)
+      throws BackstayException, IOException, InterruptedException {
     Map<String, String> missing = new TreeMap<>();
-    for (ServerRecord server : all()) {
+    for (ServerRecord server : list()) {
       try {
-        servers.tell(server.name(), new Command.ChangeOperators(operators));
+        servers.send(server.name(), new Command.ChangeOperators(operators));
       } catch (IOException e) {
         missing.put(server.name(), String.valueOf(e.getMessage()));
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         // A compromised gateway must not keep the list from the remaining servers (rule W15).
         if (server.role() != Role.GATEWAY) throw e;
-        missing.put(server.name(), e.refusal().message());
+        missing.put(server.name(), e.error().message());
       }
     }
     return missing;
@@ -212,50 +215,51 @@ public final class ServerClient {
    *
    * @param last number of commands per host
    */
-  public Partial<List<GivenCommand>> commandsElsewhere(String host, int last)
+  public PartialResult<List<AuditEntry>> remoteAuditEntries(String host, int last)
       throws IOException, InterruptedException {
-    List<GivenCommand> commands = new ArrayList<>();
+    List<AuditEntry> commands = new ArrayList<>();
     Map<String, String> missing = new TreeMap<>();
     Set<String> done = new HashSet<>(Set.of(host));
     // Installed from the package, only storage servers and archives can read all logs of their
     // host.
     List<Role> preferred = List.of(Role.WORKER, Role.STORAGE, Role.ARCHIVE);
-    List<ServerRecord> all = all();
+    List<ServerRecord> all = list();
     for (ServerRecord server :
         all.stream()
-            .filter(one -> one.speaksForHost(all))
+            .filter(one -> one.canReportForHost(all))
             .sorted(Comparator.comparing(one -> -preferred.indexOf(one.role())))
             .toList()) {
-      if (done.contains(server.node())) continue;
+      if (done.contains(server.host())) continue;
       try {
         commands.addAll(
             servers
-                .ask(server.name(), new Command.ListGivenCommands(last), Reply.GivenCommands.class)
+                .query(server.name(), new Command.ListAuditEntries(last), Reply.AuditEntries.class)
                 .commands());
-        done.add(server.node());
-        missing.remove(server.node());
-      } catch (IOException | RefusedException e) {
-        missing.put(server.node(), String.valueOf(e.getMessage()));
+        done.add(server.host());
+        missing.remove(server.host());
+      } catch (IOException | BackstayException e) {
+        missing.put(server.host(), String.valueOf(e.getMessage()));
       }
     }
-    return new Partial<>(commands, missing);
+    return new PartialResult<>(commands, missing);
   }
 
   /**
    * Logs a command that was run on a host without servers. Archives are tried first, because in a
    * Debian package installation the catalog cannot write to its host's command log.
    */
-  public void log(GivenCommand command) throws RefusedException, IOException, InterruptedException {
-    if (logOnNodes(command)) return;
+  public void audit(AuditEntry command)
+      throws BackstayException, IOException, InterruptedException {
+    if (auditOnNodes(command)) return;
     for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
       try {
-        servers.tell(archive.name(), new Command.AddGivenCommand(command));
+        servers.send(archive.name(), new Command.AddAuditEntry(command));
         return;
       } catch (UnreachableException e) {
         // Try the next server.
       }
     }
-    servers.tell(connection.catalogName(), new Command.AddGivenCommand(command));
+    servers.send(connection.catalogName(), new Command.AddAuditEntry(command));
   }
 
   /**
@@ -264,7 +268,7 @@ public final class ServerClient {
    *
    * @return whether any other host has logged it
    */
-  public boolean logOnNodes(GivenCommand command) throws IOException, InterruptedException {
+  public boolean auditOnNodes(AuditEntry command) throws IOException, InterruptedException {
     Membership group = servers.catalog().membership();
     if (!group.isReplicated()) return false;
     AtomicBoolean isLogged = new AtomicBoolean();
@@ -273,21 +277,20 @@ public final class ServerClient {
       group.servers().stream()
           .filter(one ->
               one.role() == Role.WORKER
-                  && one.node().equals(node.node())
-                  && !one.node().equals(command.host()))
+                  && one.host().equals(node.host())
+                  && !one.host().equals(command.host()))
           .findFirst()
           .ifPresent(worker ->
               calls.add(() -> {
-                if (logs(worker, command)) isLogged.set(true);
+                if (tryAudit(worker, command)) isLogged.set(true);
               }));
-    connection.time().forkAll("log the command", calls).await(LOG_MAX);
+    connection.env().forkAll("log the command", calls).await(LOG_MAX);
     return isLogged.get();
   }
 
-  private boolean logs(ServerRecord worker, GivenCommand command) {
+  private boolean tryAudit(ServerRecord worker, AuditEntry command) {
     try {
-      return servers.call(worker.name(), new Command.AddGivenCommand(command))
-          instanceof Reply.Done;
+      return servers.call(worker.name(), new Command.AddAuditEntry(command)) instanceof Reply.Done;
     } catch (IOException e) {
       return false;
     } catch (InterruptedException e) {
@@ -300,11 +303,12 @@ public final class ServerClient {
    * @param labels labels after the change
    * @param before labels before the change
    */
-  public record Changed(String server, Map<String, String> labels, Map<String, String> before) {}
+  public record LabelChange(
+      String server, Map<String, String> labels, Map<String, String> before) {}
 
   /**
    * @param left the server's previous history
    * @param history the server's current history
    */
-  public record Rejoined(String server, String left, String history) {}
+  public record RejoinResult(String server, String left, String history) {}
 }

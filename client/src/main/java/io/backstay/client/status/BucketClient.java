@@ -1,19 +1,19 @@
 package io.backstay.client.status;
 
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.ServerAnswers;
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.diagnosis.Problem;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.BucketCommand;
-import io.backstay.wire.BucketFacts;
+import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -21,43 +21,43 @@ import java.util.Optional;
 
 /** The state of the group's buckets. Adding one needs the first host's files, so it is not here. */
 public final class BucketClient {
-  private static final Duration LOOK_EVERY = Duration.ofMillis(200);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
 
-  private final Servers servers;
-  private final Time time;
+  private final ServerRpc servers;
+  private final Env env;
 
-  public BucketClient(Servers servers, Time time) {
+  public BucketClient(ServerRpc servers, Env env) {
     this.servers = servers;
-    this.time = time;
+    this.env = env;
   }
 
   /**
    * @param name empty for all buckets
-   * @throws RefusedException {@code not-found} if no archive uses a bucket with that name
+   * @throws BackstayException {@code not-found} if no archive uses a bucket with that name
    */
-  public Partial<List<BucketStatus>> status(Optional<String> name)
-      throws RefusedException, IOException, InterruptedException {
-    ServerAnswers<Reply.Volumes> told = ask(new Command.ListVolumes());
-    List<BucketStatus> all = BucketStatus.in(told.answers());
+  public PartialResult<List<BucketStatus>> status(Optional<String> name)
+      throws BackstayException, IOException, InterruptedException {
+    FanOutResult<Reply.Volumes> reported = queryArchives(new Command.ListVolumes());
+    List<BucketStatus> all = BucketStatus.fromReplies(reported.replies());
     List<BucketStatus> wanted =
         all.stream().filter(one -> name.map(one.name()::equals).orElse(true)).toList();
-    if (name.isEmpty() || !wanted.isEmpty()) return told.partial(wanted);
-    told.orRefused("find the bucket " + name.get());
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.NOT_FOUND,
+    if (name.isEmpty() || !wanted.isEmpty()) return reported.toPartialResult(wanted);
+    reported.requireAnySuccess("find the bucket " + name.get());
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.NOT_FOUND,
                 "no reachable archive uses a bucket named '%s'".formatted(name.get()))
             .found(
                 all.isEmpty()
                     ? "no buckets"
-                    : "buckets " + Names.some(all.stream().map(BucketStatus::name).toList()))
+                    : "buckets " + Names.summarize(all.stream().map(BucketStatus::name).toList()))
             .next("to add one: backstay bucket add --help"));
   }
 
-  private ServerAnswers<Reply.Volumes> ask(Command.ListVolumes which)
+  private FanOutResult<Reply.Volumes> queryArchives(Command.ListVolumes which)
       throws IOException, InterruptedException {
-    return ServerAnswers.ask(
-        servers, ServerAnswers.names(servers, Role.ARCHIVE), which, Reply.Volumes.class);
+    return FanOutResult.callAll(
+        servers, FanOutResult.serverNames(servers, Role.ARCHIVE), which, Reply.Volumes.class);
   }
 
   /**
@@ -65,24 +65,26 @@ public final class BucketClient {
    *
    * @param acknowledge whether to stop reporting the objects that were hidden until now
    */
-  public Partial<List<BucketStatus>> check(String name, boolean acknowledge)
-      throws RefusedException, IOException, InterruptedException {
+  public PartialResult<List<BucketStatus>> check(String name, boolean acknowledge)
+      throws BackstayException, IOException, InterruptedException {
     for (BucketStatus bucket : status(Optional.of(name)).value())
       for (String archive : bucket.archives())
-        servers.tell(archive, new BucketCommand.CheckBucket(name, acknowledge));
+        servers.send(archive, new BucketCommand.CheckBucket(name, acknowledge));
     // Only the bucket's state is needed, so ask about a volume that is unlikely to exist.
-    while (ask(new Command.ListVolumes(name)).answers().values().stream()
-        .anyMatch(one -> one.bucket(name).filter(BucketFacts::checking).isPresent()))
-      time.sleep(LOOK_EVERY);
+    while (queryArchives(new Command.ListVolumes(name)).replies().values().stream()
+        .anyMatch(one -> one.bucket(name).filter(BucketInfo::checking).isPresent()))
+      env.sleep(POLL_INTERVAL);
     return status(Optional.of(name));
   }
 
   /** The findings about one bucket, as {@code doctor} would report them. */
   public List<Problem> problems(String name) throws IOException, InterruptedException {
-    return BucketProblems.in(
-            ask(new Command.ListVolumes()).answers(), servers.catalog().volumes(), time.now())
+    return BucketDiagnoser.diagnose(
+            queryArchives(new Command.ListVolumes()).replies(),
+            servers.catalog().volumes(),
+            env.now())
         .stream()
-        .filter(one -> one.on().server().equals(Optional.of(name)))
+        .filter(one -> one.subject().server().equals(Optional.of(name)))
         .toList();
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.client.status;
 
 import io.backstay.model.Point;
 import io.backstay.policy.Plan;
-import io.backstay.wire.BucketFacts;
+import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +29,7 @@ import java.util.function.ToLongFunction;
  *     a person deletes this. Empty until the bucket has been checked
  * @param lifecycleKnown whether the credentials allow reading the lifecycle rules
  * @param usage of the reachable archives together
- * @param trouble why the bucket cannot be used at the moment, for people
+ * @param errors why the bucket cannot be used at the moment, for people
  */
 public record BucketStatus(
     String name,
@@ -42,8 +42,8 @@ public record BucketStatus(
     long expiredBytes,
     Optional<Long> unknownBytes,
     boolean lifecycleKnown,
-    BucketFacts.Usage usage,
-    List<String> trouble,
+    BucketInfo.Usage usage,
+    List<String> errors,
     List<Volume> volumes) {
   /**
    * The points that one archive has uploaded for one volume.
@@ -68,45 +68,45 @@ public record BucketStatus(
   /**
    * All buckets, by name.
    *
-   * @param heard the answers of the reachable servers
+   * @param replies the answers of the reachable servers
    */
-  public static List<BucketStatus> in(Map<String, Reply.Volumes> heard) {
-    return byName(heard).values().stream().map(BucketStatus::of).toList();
+  public static List<BucketStatus> fromReplies(Map<String, Reply.Volumes> replies) {
+    return groupByName(replies).values().stream().map(BucketStatus::of).toList();
   }
 
   /** The facts about each bucket, by archive. */
-  static SortedMap<String, SortedMap<String, BucketFacts>> byName(
-      Map<String, Reply.Volumes> heard) {
-    SortedMap<String, SortedMap<String, BucketFacts>> all = new TreeMap<>();
-    heard.forEach((archive, answer) ->
-        answer
+  static SortedMap<String, SortedMap<String, BucketInfo>> groupByName(
+      Map<String, Reply.Volumes> replies) {
+    SortedMap<String, SortedMap<String, BucketInfo>> all = new TreeMap<>();
+    replies.forEach((archive, reply) ->
+        reply
             .buckets()
             .forEach(bucket ->
                 all.computeIfAbsent(bucket.name(), _ -> new TreeMap<>()).put(archive, bucket)));
     return all;
   }
 
-  private static BucketStatus of(SortedMap<String, BucketFacts> byArchive) {
-    Collection<BucketFacts> all = byArchive.values();
-    BucketFacts first = byArchive.firstEntry().getValue();
+  private static BucketStatus of(SortedMap<String, BucketInfo> byArchive) {
+    Collection<BucketInfo> all = byArchive.values();
+    BucketInfo first = byArchive.firstEntry().getValue();
     List<Volume> volumes = new ArrayList<>();
     byArchive.forEach(
-        (archive, facts) -> facts.copies().forEach(copy -> volumes.add(volume(archive, copy))));
+        (archive, info) -> info.copies().forEach(copy -> volumes.add(volume(archive, copy))));
     volumes.sort(Comparator.comparing(Volume::volume));
-    List<BucketFacts.Check> checks =
+    List<BucketInfo.CheckResult> checks =
         all.stream()
             .flatMap(one -> one.check().stream())
-            .sorted(Comparator.comparing(BucketFacts.Check::time))
+            .sorted(Comparator.comparing(BucketInfo.CheckResult::time))
             .toList();
     boolean isChecked = checks.size() == all.size();
     return new BucketStatus(
         first.name(),
         first.address(),
         first.lockSeconds(),
-        all.stream().allMatch(BucketFacts::writable),
+        all.stream().allMatch(BucketInfo::writable),
         List.copyOf(byArchive.keySet()),
-        checks.stream().findFirst().map(BucketFacts.Check::time).filter(_ -> isChecked),
-        sum(volumes, Volume::neededBytes) + sum(checks, BucketFacts.Check::groupBytes),
+        checks.stream().findFirst().map(BucketInfo.CheckResult::time).filter(_ -> isChecked),
+        sum(volumes, Volume::neededBytes) + sum(checks, BucketInfo.CheckResult::groupBytes),
         sum(volumes, Volume::expiredBytes),
         // Each archive knows only its own share of the total, so take the others' shares off too.
         isChecked
@@ -117,12 +117,12 @@ public record BucketStatus(
                         - sum(checks, one -> one.groupBytes() + one.seriesBytes())))
             : Optional.empty(),
         isChecked && checks.stream().allMatch(one -> one.lifecycle().isPresent()),
-        new BucketFacts.Usage(
+        new BucketInfo.Usage(
             first.usage().month(),
             sum(all, one -> one.usage().writes()),
             sum(all, one -> one.usage().reads()),
             sum(all, one -> one.usage().downloadedBytes())),
-        BucketProblems.failures(byArchive),
+        BucketDiagnoser.failures(byArchive),
         volumes);
   }
 
@@ -130,12 +130,12 @@ public record BucketStatus(
     return all.stream().mapToLong(value).sum();
   }
 
-  private static Volume volume(String archive, BucketFacts.Copy copy) {
+  private static Volume volume(String archive, BucketInfo.BucketCopy copy) {
     return new Volume(
         copy.volume(),
         archive,
         copy.points(),
-        copy.damage().map(BucketFacts.Damage::points).orElse(0),
+        copy.damage().map(BucketInfo.Damage::points).orElse(0),
         copy.newest().map(Point::time),
         copy.newest().flatMap(Point::lockedUntil),
         copy.neededBytes(),
@@ -144,31 +144,31 @@ public record BucketStatus(
   }
 
   /** Such as "bucket cloud: 3 volumes, 1.2 GiB, locked for 30d". */
-  public String line() {
+  public String summary() {
     // A recovered group has no uploads of its own to count, so show the size of the whole bucket.
     if (!writable)
       return "bucket %s: %s, %s"
           .formatted(
               name,
               unknownBytes
-                  .map(unknown -> Plan.bytes(neededBytes + expiredBytes + unknown))
+                  .map(unknown -> Plan.formatBytes(neededBytes + expiredBytes + unknown))
                   .orElse("not checked yet"),
-              protection());
+              describeLock());
     long count =
         volumes.stream().filter(one -> one.points() > 0).map(Volume::volume).distinct().count();
     return "bucket %s: %s, %s, %s"
         .formatted(
             name,
-            ServerPool.count(count, "volume"),
-            Plan.bytes(neededBytes + expiredBytes),
-            protection());
+            PoolStatus.pluralize(count, "volume"),
+            Plan.formatBytes(neededBytes + expiredBytes),
+            describeLock());
   }
 
   /** Such as "locked for 30d". */
-  public String protection() {
+  public String describeLock() {
     if (!writable) return "read-only";
     return lockSeconds == 0
         ? "not locked"
-        : "locked for " + Plan.span(Duration.ofSeconds(lockSeconds));
+        : "locked for " + Plan.formatDuration(Duration.ofSeconds(lockSeconds));
   }
 }

@@ -6,7 +6,7 @@ import io.backstay.model.ActiveHost;
 import io.backstay.model.NodeList;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -41,7 +41,7 @@ public record CatalogStatus(
     List<Node> nodes) {
 
   /** A node's part in Raft. */
-  public enum Part {
+  public enum RaftRole {
     LEADER,
     FOLLOWER,
     /** Follows the log without voting, and is the first to replace a lost voter. */
@@ -50,17 +50,17 @@ public record CatalogStatus(
     SPARE;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
 
-    boolean votes() {
+    boolean isVoter() {
       return this == LEADER || this == FOLLOWER;
     }
   }
 
   /** A node's condition. */
-  public enum State {
+  public enum NodeState {
     HEALTHY,
     /** The node answers, but has no leader. */
     ELECTING,
@@ -71,7 +71,7 @@ public record CatalogStatus(
     DOWN;
 
     @JsonValue
-    public String word() {
+    public String externalName() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
@@ -84,28 +84,28 @@ public record CatalogStatus(
   public record Node(
       String name,
       String host,
-      Part role,
-      State state,
+      RaftRole role,
+      NodeState state,
       Optional<Long> logIndex,
       Optional<Long> behind,
       Optional<Instant> since,
-      Optional<String> trouble) {}
+      Optional<String> error) {}
 
   /**
-   * @param facts the answers of the nodes, by name
+   * @param info the answers of the nodes, by name
    */
-  public static CatalogStatus of(Membership group, Map<String, NodeFacts> facts) {
-    Optional<NodeFacts> leader =
-        facts.values().stream()
-            .filter(node -> node.state() == NodeFacts.State.LEADER)
-            .max(Comparator.comparingLong(NodeFacts::term));
-    Optional<NodeFacts> best =
+  public static CatalogStatus of(Membership group, Map<String, NodeInfo> info) {
+    Optional<NodeInfo> leader =
+        info.values().stream()
+            .filter(node -> node.state() == NodeInfo.State.LEADER)
+            .max(Comparator.comparingLong(NodeInfo::term));
+    Optional<NodeInfo> best =
         leader.or(
-            () -> facts.values().stream().max(Comparator.comparingLong(NodeFacts::commitIndex)));
+            () -> info.values().stream().max(Comparator.comparingLong(NodeInfo::commitIndex)));
     int voters = group.list().map(NodeList::voters).orElse(1);
     List<Node> nodes =
         group.nodes().stream()
-            .map(node -> node(node, Optional.ofNullable(facts.get(node.name())), best, leader))
+            .map(node -> node(node, Optional.ofNullable(info.get(node.name())), best, leader))
             .toList();
     boolean isChanging =
         leader
@@ -114,16 +114,16 @@ public record CatalogStatus(
                     ? one.id().isPresent()
                     : one.isChanging()
                         || one.voters().size() != voters
-                        || nodes.stream().filter(node -> node.role().votes()).count() != voters
+                        || nodes.stream().filter(node -> node.role().isVoter()).count() != voters
                         || nodes.stream().anyMatch(node -> hasPendingRoleChange(node, group)))
             .isPresent();
     return new CatalogStatus(
-        leader.map(NodeFacts::name),
-        best.map(NodeFacts::term).orElse(0L),
-        best.map(NodeFacts::commitIndex).orElse(0L),
+        leader.map(NodeInfo::name),
+        best.map(NodeInfo::term).orElse(0L),
+        best.map(NodeInfo::commitIndex).orElse(0L),
         voters,
-        group.first().map(ServerRecord::node).orElse(""),
-        group.activeNode().map(ServerRecord::node).orElse(""),
+        group.firstHostNode().map(ServerRecord::host).orElse(""),
+        group.activeNode().map(ServerRecord::host).orElse(""),
         group.generation(),
         group.active().flatMap(ActiveHost::external),
         isChanging,
@@ -132,34 +132,35 @@ public record CatalogStatus(
 
   private static Node node(
       ServerRecord server,
-      Optional<NodeFacts> own,
-      Optional<NodeFacts> best,
-      Optional<NodeFacts> leader) {
-    Part part = part(server.name(), best, leader);
-    State state = own.map(facts -> state(facts, part, leader)).orElse(State.DOWN);
+      Optional<NodeInfo> own,
+      Optional<NodeInfo> best,
+      Optional<NodeInfo> leader) {
+    RaftRole raftRole = raftRole(server.name(), best, leader);
+    NodeState state = own.map(info -> state(info, raftRole, leader)).orElse(NodeState.DOWN);
     Optional<Long> index =
-        own.filter(facts -> part != Part.SPARE && facts.lastIndex() > 0).map(NodeFacts::lastIndex);
+        own.filter(info -> raftRole != RaftRole.SPARE && info.lastIndex() > 0)
+            .map(NodeInfo::lastIndex);
     Optional<Long> behind =
         index.flatMap(last -> best.map(other -> Math.max(0, other.commitIndex() - last)));
-    Optional<NodeFacts.Seen> seen =
+    Optional<NodeInfo.PeerState> seen =
         best.stream()
-            .flatMap(facts -> facts.peers().stream())
+            .flatMap(info -> info.peers().stream())
             .filter(peer -> peer.name().equals(server.name()))
             .findFirst();
-    boolean isBehind = part != Part.SPARE && !behind.equals(Optional.of(0L));
+    boolean isBehind = raftRole != RaftRole.SPARE && !behind.equals(Optional.of(0L));
     Optional<Instant> since =
         own.isEmpty()
-            ? seen.flatMap(NodeFacts.Seen::lastAnswer)
-            : seen.flatMap(NodeFacts.Seen::behindSince).filter(_ -> isBehind);
+            ? seen.flatMap(NodeInfo.PeerState::lastAnswer)
+            : seen.flatMap(NodeInfo.PeerState::behindSince).filter(_ -> isBehind);
     return new Node(
         server.name(),
-        server.node(),
-        part,
+        server.host(),
+        raftRole,
         state,
         index,
         behind,
         since,
-        own.flatMap(NodeFacts::trouble));
+        own.flatMap(NodeInfo::error));
   }
 
   /**
@@ -169,48 +170,48 @@ public record CatalogStatus(
    * changes.
    */
   private static boolean hasPendingRoleChange(Node node, Membership group) {
-    if (node.role().votes() || node.state() != State.HEALTHY) return false;
+    if (node.role().isVoter() || node.state() != NodeState.HEALTHY) return false;
     return group
         .list()
         .flatMap(list -> list.node(node.name()))
-        .filter(listed -> listed.spare() != (node.role() == Part.SPARE))
+        .filter(listed -> listed.spare() != (node.role() == RaftRole.SPARE))
         .isPresent();
   }
 
   /** If no node knows the configuration, each one may be a voter. */
-  private static Part part(String node, Optional<NodeFacts> best, Optional<NodeFacts> leader) {
-    if (leader.filter(one -> one.name().equals(node)).isPresent()) return Part.LEADER;
+  private static RaftRole raftRole(
+      String node, Optional<NodeInfo> best, Optional<NodeInfo> leader) {
+    if (leader.filter(one -> one.name().equals(node)).isPresent()) return RaftRole.LEADER;
     if (best.isEmpty()
         || leader.isEmpty() && best.get().voters().isEmpty()
-        || names(best.get().voters(), node)) return Part.FOLLOWER;
-    return names(best.get().standbys(), node) ? Part.STANDBY : Part.SPARE;
+        || containsNode(best.get().voters(), node)) return RaftRole.FOLLOWER;
+    return containsNode(best.get().standbys(), node) ? RaftRole.STANDBY : RaftRole.SPARE;
   }
 
-  private static boolean names(List<String> ids, String node) {
-    return ids.stream().map(NodeFacts::nameOf).anyMatch(node::equals);
+  private static boolean containsNode(List<String> ids, String node) {
+    return ids.stream().map(NodeInfo::nameOf).anyMatch(node::equals);
   }
 
-  private static State state(NodeFacts facts, Part part, Optional<NodeFacts> leader) {
-    if (facts.state() == NodeFacts.State.DAMAGED) return State.DAMAGED;
-    if (part == Part.SPARE || part == Part.LEADER) return State.HEALTHY;
+  private static NodeState state(NodeInfo info, RaftRole raftRole, Optional<NodeInfo> leader) {
+    if (info.state() == NodeInfo.State.DAMAGED) return NodeState.DAMAGED;
+    if (raftRole == RaftRole.SPARE || raftRole == RaftRole.LEADER) return NodeState.HEALTHY;
     // The leader may still list the id that the node had before it lost its files.
     boolean isListed =
         leader.isEmpty()
-            || facts
-                .id()
+            || info.id()
                 .filter(id ->
                     leader.get().voters().contains(id) || leader.get().standbys().contains(id))
                 .isPresent();
-    if (facts.state() == NodeFacts.State.EMPTY || !isListed) return State.EMPTY;
-    return leader.isPresent() && facts.leader().isPresent() ? State.HEALTHY : State.ELECTING;
+    if (info.state() == NodeInfo.State.EMPTY || !isListed) return NodeState.EMPTY;
+    return leader.isPresent() && info.leader().isPresent() ? NodeState.HEALTHY : NodeState.ELECTING;
   }
 
   public boolean isReplicated() {
     return voters > 1;
   }
 
-  public boolean answers(String node) {
-    return nodes.stream().anyMatch(one -> one.name().equals(node) && one.state() != State.DOWN);
+  public boolean isReachable(String node) {
+    return nodes.stream().anyMatch(one -> one.name().equals(node) && one.state() != NodeState.DOWN);
   }
 
   /**
@@ -221,7 +222,7 @@ public record CatalogStatus(
         && !isChanging
         && nodes.stream()
             .filter(node -> wanted.contains(node.name()))
-            .allMatch(node -> node.state() == State.HEALTHY);
+            .allMatch(node -> node.state() == NodeState.HEALTHY);
   }
 
   /** Whether a leader answers and every node is fine. */

@@ -1,6 +1,6 @@
 package io.backstay.client.status;
 
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.connection.RunWaitReason;
 import io.backstay.model.OperationReport;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -23,21 +23,21 @@ public record CurrentOperation(
     Optional<String> step,
     Optional<Long> bytesDone,
     Optional<Long> bytesTotal,
-    Optional<WaitingFor> waiting) {
+    Optional<RunWaitReason> waiting) {
   static CurrentOperation of(OperationReport report) {
     return new CurrentOperation(
         report.volume(),
-        report.kind().word(),
+        report.kind().externalName(),
         report.server(),
         Optional.of(report.started()),
         Optional.of(report.step()).filter(step -> !step.isBlank()),
         Optional.of(report.bytesDone()),
         Optional.of(report.bytesTotal()),
-        report.waiting().map(WaitingFor::of));
+        report.waiting().map(RunWaitReason::of));
   }
 
-  static CurrentOperation of(String server, Reply.Machines.Launched launched) {
-    Reply.MachineProgress progress = launched.progress();
+  static CurrentOperation of(String server, Reply.Vms.LaunchedVm launched) {
+    Reply.VmRestoreProgress progress = launched.progress();
     String step =
         !progress.started()
             ? "defining %s"
@@ -50,7 +50,7 @@ public record CurrentOperation(
         Optional.of(step.formatted(launched.vm())),
         Optional.of(progress.bytesDone()),
         Optional.of(launched.bytesTotal()),
-        progress.waiting().map(why -> new WaitingFor("libvirt or an archive", why)));
+        progress.waiting().map(reason -> new RunWaitReason("libvirt or an archive", reason)));
   }
 
   static CurrentOperation withoutDetails(String volume, String kind, String server) {

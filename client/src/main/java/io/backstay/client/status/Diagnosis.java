@@ -2,9 +2,9 @@ package io.backstay.client.status;
 
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Step;
-import io.backstay.diagnosis.Way;
-import io.backstay.wire.PoolFacts;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
+import io.backstay.wire.PoolInfo;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -24,18 +24,18 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
   }
 
   /** The diagnosis of a group that has no running processes. */
-  public static Diagnosis stopped(Instant now, String group) {
-    return only(
+  public static Diagnosis ofStoppedGroup(Instant now, String group) {
+    return ofSingleProblem(
         now,
         new Problem(
             Problem.Kind.GROUP_STOPPED,
             Problem.Subject.server(group),
             "none of the group's servers is running on this host",
-            Remedy.harmless(Way.RESTART, new Step.Up(List.of()))));
+            Remedy.lossless(RemedyKind.RESTART, new RemedyStep.StartServers(List.of()))));
   }
 
   /** A diagnosis with a single problem, which must be fixed before any server can be queried. */
-  public static Diagnosis only(Instant now, Problem problem) {
+  public static Diagnosis ofSingleProblem(Instant now, Problem problem) {
     return new Diagnosis(
         now, List.of(problem), List.of("anything else, because the group is not running"));
   }
@@ -51,7 +51,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
       unknown.add(
           "which volumes exist: the catalog does not answer, and this host has no copy of the"
               + " catalog");
-    else if (report.isCatalogAway(catalog))
+    else if (report.isCatalogUnreachable(catalog))
       unknown.add(
           "whether volumes were added or changed since "
               + report.catalogConfirmed().get().truncatedTo(ChronoUnit.SECONDS));
@@ -65,7 +65,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
           case CATALOG, WORKER, GATEWAY, OPERATOR, CLIENT -> {}
         }
     for (StatusReport.Server server : report.servers())
-      if (server.pool().filter(pool -> pool.state() == PoolFacts.State.UNAVAILABLE).isPresent())
+      if (server.pool().filter(pool -> pool.state() == PoolInfo.State.UNAVAILABLE).isPresent())
         unknown.add("which points %s has".formatted(server.name()));
     return unknown;
   }
@@ -75,7 +75,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
    *
    * @param directory the group's directory, if suggested commands need --dir
    */
-  public DoctorReport report(Optional<Path> directory) {
+  public DoctorReport toReport(Optional<Path> directory) {
     return new DoctorReport(
         time, problems.stream().map(one -> Finding.of(one, directory)).toList(), unknown);
   }

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param kind what is affected and how, such as {@code archive-unreachable}
  * @param volume empty if the problem affects a whole server
  * @param since when the server last responded
- * @param way the kind of remedy, see {@link io.backstay.diagnosis.Way}
+ * @param remedy the kind of remedy, see {@link io.backstay.diagnosis.RemedyKind}
  * @param needsApproval whether an operator must accept data loss
  * @param first what the operator must do or consider first
  * @param next the command to run; empty if no command helps
@@ -29,13 +29,13 @@ public record Finding(
     Optional<String> server,
     Optional<Instant> since,
     List<String> evidence,
-    String way,
+    String remedy,
     boolean needsApproval,
     Optional<String> first,
     Optional<String> next,
     Optional<String> loses,
-    List<RuledOut> ruledOut,
-    List<Otherwise> otherwise) {
+    List<RejectedRemedy> ruledOut,
+    List<Fallback> otherwise) {
   public Finding {
     evidence = List.copyOf(evidence);
     ruledOut = List.copyOf(ruledOut);
@@ -43,33 +43,35 @@ public record Finding(
   }
 
   /** A better remedy, and why it does not work now. */
-  public record RuledOut(String way, String why) {}
+  public record RejectedRemedy(String remedy, String reason) {}
 
   /** The remedy for one volume if a server never returns. */
-  public record Otherwise(
-      String volume, String way, Optional<String> next, Optional<String> loses) {}
+  public record Fallback(
+      String volume, String remedy, Optional<String> next, Optional<String> loses) {}
 
   static Finding of(Problem problem, Optional<Path> directory) {
     Remedy remedy = problem.remedy();
     return new Finding(
         problem.id(),
-        problem.kind().word(),
-        problem.on().volume(),
-        problem.on().server(),
+        problem.kind().externalName(),
+        problem.subject().volume(),
+        problem.subject().server(),
         problem.since(),
         problem.evidence(),
-        remedy.way().word(),
+        remedy.kind().externalName(),
         remedy.needsApproval(),
-        remedy.task().or(() -> text(remedy.advice())),
+        remedy.manualTask().or(() -> text(remedy.advice())),
         text(remedy.command(directory)),
         text(remedy.loses()),
-        problem.better().stream().map(one -> new RuledOut(one.way().word(), one.why())).toList(),
-        problem.otherwise().stream()
+        problem.ruledOut().stream()
+            .map(one -> new RejectedRemedy(one.kind().externalName(), one.reason()))
+            .toList(),
+        problem.fallbacks().stream()
             .map(one ->
-                new Otherwise(
+                new Fallback(
                     one.volume(),
-                    one.remedy().way().word(),
-                    text(one.remedy().command(directory)).or(one.remedy()::task),
+                    one.remedy().kind().externalName(),
+                    text(one.remedy().command(directory)).or(one.remedy()::manualTask),
                     text(one.remedy().loses())))
             .toList());
   }

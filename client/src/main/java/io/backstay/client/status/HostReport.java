@@ -12,46 +12,46 @@ import java.util.Objects;
  * What a supervisor tells the gateways about its host (rule W4). It contains only facts and never a
  * remedy, so that a compromised host cannot choose the commands that the console suggests.
  *
- * @param node the host's name in the catalog
+ * @param host the host's name in the catalog
  * @param directory the group's directory on that host
  * @param isDefaultDirectory whether commands find the directory without {@code --dir}
- * @param machines the host's virtual machines: names by UUID
+ * @param vms the host's virtual machines: names by UUID
  */
 public record HostReport(
-    String node,
+    String host,
     String directory,
     boolean isDefaultDirectory,
-    HostFacts facts,
-    Map<String, String> machines) {
+    HostInfo info,
+    Map<String, String> vms) {
   /** How often a supervisor sends its report. */
-  public static final Duration EVERY = Duration.ofSeconds(10);
+  public static final Duration INTERVAL = Duration.ofSeconds(10);
 
   /** A report is ignored after this time, because its host may have died. */
   public static final Duration VALID_FOR = Duration.ofSeconds(30);
 
   public HostReport {
-    Names.require("node", node);
+    Names.requireValid("host", host);
     Objects.requireNonNull(directory, "directory");
-    Objects.requireNonNull(facts, "facts");
-    machines = Map.copyOf(machines);
+    Objects.requireNonNull(info, "info");
+    vms = Map.copyOf(vms);
   }
 
   /** The reporting host, as it would describe itself. */
-  Host host(Host viewer, List<ServerRecord> group) {
-    boolean isFirst = node.equals(viewer.catalog().node());
-    Host.Temporal temporal = viewer.temporal();
-    return new Host(
+  HostProfile toProfile(HostProfile viewer, List<ServerRecord> group) {
+    boolean isFirst = host.equals(viewer.catalog().host());
+    HostProfile.TemporalEndpoint temporal = viewer.temporal();
+    return new HostProfile(
         viewer.group(),
         directory,
         isFirst,
         viewer.catalog(),
-        group.stream().filter(server -> server.node().equals(node)).toList(),
-        new Host.Temporal(
+        group.stream().filter(server -> server.host().equals(host)).toList(),
+        new HostProfile.TemporalEndpoint(
             temporal.address(),
             "",
             temporal.namespace(),
             group.stream()
-                    .anyMatch(server -> server.role() == Role.CATALOG && server.node().equals(node))
-                && facts.processes().containsKey(HostFacts.TEMPORAL)));
+                    .anyMatch(server -> server.role() == Role.CATALOG && server.host().equals(host))
+                && info.processes().containsKey(HostInfo.TEMPORAL)));
   }
 }

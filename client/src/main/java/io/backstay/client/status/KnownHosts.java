@@ -1,7 +1,7 @@
 package io.backstay.client.status;
 
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.Crashes;
+import io.backstay.wire.CrashSeries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -10,50 +10,52 @@ import java.util.Optional;
  * The hosts whose processes and files a survey knows: the local host, and those that have sent a
  * {@link HostReport}. Facts about a server are taken only from the server's own host.
  */
-record KnownHosts(Known local, List<Known> reported) {
-  record Known(Host host, HostFacts facts) {
-    boolean runs(String name) {
-      return host.has(name) || name.equals(HostFacts.TEMPORAL) && host.temporal().embedded();
+record KnownHosts(KnownHost local, List<KnownHost> reported) {
+  record KnownHost(HostProfile host, HostInfo info) {
+    boolean runsServer(String name) {
+      return host.hasServer(name) || name.equals(HostInfo.TEMPORAL) && host.temporal().embedded();
     }
 
     /** The host's name or IP address, for ssh. */
     String address() {
-      return host.servers().getFirst().host();
+      return host.servers().getFirst().addressHost();
     }
   }
 
   static KnownHosts of(
-      Host host, HostFacts facts, List<HostReport> reports, List<ServerRecord> group) {
+      HostProfile host, HostInfo info, List<HostReport> reports, List<ServerRecord> group) {
     return new KnownHosts(
-        new Known(host, facts),
+        new KnownHost(host, info),
         reports.stream()
-            .map(report -> new Known(report.host(host, group), report.facts()))
+            .map(report -> new KnownHost(report.toProfile(host, group), report.info()))
             .filter(one -> !one.host().servers().isEmpty())
             .toList());
   }
 
   /** The other host that runs this server or Temporal, if that host has reported. */
-  Optional<Known> reporter(String name) {
-    return reported.stream().filter(one -> one.runs(name)).findFirst();
+  Optional<KnownHost> reportingHost(String name) {
+    return reported.stream().filter(one -> one.runsServer(name)).findFirst();
   }
 
   /** Whether anything is known about the process of this server or of Temporal. */
-  boolean knows(String name) {
-    return local.runs(name) || reporter(name).isPresent();
+  boolean hasProcessInfo(String name) {
+    return local.runsServer(name) || reportingHost(name).isPresent();
   }
 
-  List<Crashes> crashes() {
-    List<Crashes> all = new ArrayList<>(local.facts().crashes());
-    for (Known other : reported)
-      other.facts().crashes().stream().filter(one -> other.runs(one.server())).forEach(all::add);
+  List<CrashSeries> crashes() {
+    List<CrashSeries> all = new ArrayList<>(local.info().crashes());
+    for (KnownHost other : reported)
+      other.info().crashes().stream()
+          .filter(one -> other.runsServer(one.server()))
+          .forEach(all::add);
     return all;
   }
 
-  HostFacts factsOf(String name) {
-    return reporter(name).orElse(local).facts();
+  HostInfo infoOf(String name) {
+    return reportingHost(name).orElse(local).info();
   }
 
-  HostFacts.LocalProcess process(String name) {
-    return factsOf(name).process(name);
+  HostInfo.LocalProcess process(String name) {
+    return infoOf(name).process(name);
   }
 }

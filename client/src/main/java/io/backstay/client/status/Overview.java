@@ -26,7 +26,7 @@ import java.util.function.Predicate;
 public record Overview(
     String group,
     Instant time,
-    Health.Level level,
+    HealthReport.Level level,
     List<Row> rows,
     List<Advice> findings,
     List<String> unknown,
@@ -34,18 +34,18 @@ public record Overview(
     Optional<CatalogStatus> catalog,
     StatusReport.State temporal,
     List<CurrentOperation> running,
-    List<Unprotected> unprotected,
+    List<UnprotectedVm> unprotected,
     List<BucketStatus> buckets,
     Optional<String> directory) {
 
   /** Whether a row is a single volume, or a virtual machine with all its disks. */
-  public enum Kind {
+  public enum RowKind {
     VOLUME,
-    MACHINE
+    VM
   }
 
   /** Whether an archive has just confirmed a restore point. */
-  public enum Restorable {
+  public enum Restorability {
     YES,
     UNKNOWN,
     NO
@@ -57,7 +57,7 @@ public record Overview(
    * @param id unique among the rows: the volume's name, or "vm:" and the machine's UUID
    * @param volumes the volumes of the row; for a machine, its disks followed by its definition
    * @param upTo the newest moment that an archive can restore now
-   * @param why the most important reason why the level is not OK
+   * @param reason the most important reason why the level is not OK
    * @param backup how new points are made: "continuous", a schedule's times, "manual", "retired" or
    *     "unknown"
    * @param copies the archives
@@ -66,13 +66,13 @@ public record Overview(
   public record Row(
       String id,
       String name,
-      Kind kind,
+      RowKind kind,
       List<String> volumes,
-      Health.Level level,
-      Restorable restorable,
+      HealthReport.Level level,
+      Restorability restorable,
       StatusReport.Protection protection,
       Optional<Instant> upTo,
-      Optional<String> why,
+      Optional<String> reason,
       String backup,
       List<String> copies,
       Optional<Instant> proven,
@@ -83,10 +83,10 @@ public record Overview(
    *
    * @param host the host on which to type {@code finding.next}; empty if the command uses ssh
    */
-  public record Advice(Health.Level level, Finding finding, Optional<String> host) {}
+  public record Advice(HealthReport.Level level, Finding finding, Optional<String> host) {}
 
   /** A virtual machine that has no backup. */
-  public record Unprotected(String name, String host) {}
+  public record UnprotectedVm(String name, String host) {}
 
   /**
    * @param reports the current reports of the hosts
@@ -97,7 +97,7 @@ public record Overview(
       return new Overview(
           report.group(),
           report.time(),
-          Health.Level.UNKNOWN,
+          HealthReport.Level.UNKNOWN,
           List.of(),
           List.of(),
           List.of("which volumes exist: the catalog does not answer"),
@@ -108,18 +108,19 @@ public record Overview(
           List.of(),
           report.buckets(),
           Optional.empty());
-    return new OverviewFacts(report, catalog.get(), reports).overview();
+    return new OverviewBuilder(report, catalog.get(), reports).build();
   }
 
   /** The part of this overview that concerns only the given volumes. */
-  public Overview only(Predicate<String> volumes) {
+  public Overview filter(Predicate<String> volumes) {
     List<Row> shown =
         rows.stream().filter(row -> row.volumes().stream().allMatch(volumes)).toList();
     List<Advice> advice =
         findings.stream()
             .filter(one -> one.finding().volume().filter(volumes).isPresent())
             .toList();
-    Health.Level worst = rows.isEmpty() ? level : Health.worst(shown.stream().map(Row::level));
+    HealthReport.Level worst =
+        rows.isEmpty() ? level : HealthReport.worst(shown.stream().map(Row::level));
     return new Overview(
         group,
         time,

@@ -1,8 +1,8 @@
 package io.backstay.client.status;
 
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.model.Role;
-import io.backstay.wire.NewCopyFacts;
+import io.backstay.wire.ReplicaRepairInfo;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -14,9 +14,9 @@ import java.util.TreeMap;
  * @param newCopies the copies that replace those on lost archives; empty if no worker can tell
  * @param pools the archives that have a pool of disks
  */
-public record RepairStatus(Optional<NewCopyFacts> newCopies, List<ServerPool> pools) {
+public record RepairStatus(Optional<ReplicaRepairInfo> newCopies, List<PoolStatus> pools) {
   /** An archive that does not answer is not a missing answer: it is the subject of the report. */
-  static Partial<RepairStatus> of(StatusReport report) {
+  static PartialResult<RepairStatus> of(StatusReport report) {
     Map<String, String> missing = new TreeMap<>();
     if (report.newCopies().isEmpty())
       for (StatusReport.Server server : report.servers())
@@ -24,9 +24,9 @@ public record RepairStatus(Optional<NewCopyFacts> newCopies, List<ServerPool> po
           missing.put(
               server.name(),
               server
-                  .trouble()
+                  .error()
                   .orElse("it has just started, or cannot reach the catalog or Temporal"));
-    return new Partial<>(
-        new RepairStatus(report.newCopies(), ServerPool.of(report.servers())), missing);
+    return new PartialResult<>(
+        new RepairStatus(report.newCopies(), PoolStatus.of(report.servers())), missing);
   }
 }

@@ -29,22 +29,22 @@ public record SimulatedFailure(
     @JsonProperty("partition")
     PARTITION("partition");
 
-    private final String word;
+    private final String externalName;
 
-    Kind(String word) {
-      this.word = word;
+    Kind(String externalName) {
+      this.externalName = externalName;
     }
 
     /** The name of the failure on the command line. */
-    public String word() {
-      return word;
+    public String externalName() {
+      return externalName;
     }
   }
 
   public SimulatedFailure {
     servers = servers.stream().sorted().toList();
     if (servers.size() != (kind == Kind.PARTITION ? 2 : 1))
-      throw new IllegalArgumentException("%s of %s".formatted(kind.word, servers));
+      throw new IllegalArgumentException("%s of %s".formatted(kind.externalName, servers));
   }
 
   public SimulatedFailure(Kind kind, List<String> servers, Instant since, Instant until) {
@@ -52,20 +52,20 @@ public record SimulatedFailure(
   }
 
   /** A failure is inactive before its start time, in case the clock was set back. */
-  public boolean isAt(Instant now) {
+  public boolean isActiveAt(Instant now) {
     return !now.isBefore(since) && now.isBefore(until);
   }
 
   /** At most one failure with each id exists at a time. */
   public String id() {
-    return kind.word
+    return kind.externalName
         + "-"
         + String.join("-", servers)
         + disk.map(path -> "-" + Cbor.hash(path).substring(0, 8)).orElse("");
   }
 
   /** For example, "a0 is stopped". */
-  public String what() {
+  public String description() {
     return switch (kind) {
       case SERVER -> servers.getFirst() + " is stopped";
       case DISK -> servers.getFirst() + " is getting I/O errors from " + disk.orElse("its disk");

@@ -1,17 +1,17 @@
 package io.backstay.client.status;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.connection.VolumeRecords;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.connection.VolumeLookup;
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.NewCopyFacts;
+import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
+import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -28,47 +28,49 @@ import java.util.stream.Stream;
  * seconds. Servers that do not respond are reported as unknown.
  */
 public final class StatusClient {
-  private final Connection connection;
+  private final ClientConnection connection;
   private final HostProbe probe;
 
-  public StatusClient(Connection connection, HostProbe probe) {
+  public StatusClient(ClientConnection connection, HostProbe probe) {
     this.connection = connection;
     this.probe = probe;
   }
 
   /** Servers, volumes and running operations. The volume list is empty if it is unavailable. */
   public StatusReport report() throws IOException, InterruptedException {
-    return new Survey(probe, connection.servers(), this::askTemporal, connection.time()).take();
+    return new StatusCollector(probe, connection.servers(), this::probeTemporal, connection.env())
+        .collect();
   }
 
   /** Listing a run proves that Temporal serves the namespace. */
-  private void askTemporal() throws UnreachableException {
+  private void probeTemporal() throws UnreachableException {
     try {
       connection.runs().requireOwnNamespace();
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new UnreachableException(e.getMessage(), e);
     }
-    connection.runs().list(Optional.empty(), Runs.Which.OPEN, 1);
+    connection.runs().list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, 1);
   }
 
   /**
    * Like {@link #report}, for callers that rely on the list of volumes.
    *
-   * @throws RefusedException {@code unreachable} if neither the catalog nor a copy of it is
+   * @throws BackstayException {@code unreachable} if neither the catalog nor a copy of it is
    *     available
    */
-  public StatusReport withVolumes() throws RefusedException, IOException, InterruptedException {
+  public StatusReport reportWithVolumes()
+      throws BackstayException, IOException, InterruptedException {
     return requireVolumes(report(), connection.catalogName());
   }
 
-  /** The check of {@link #withVolumes}, for an existing report. */
+  /** The check of {@link #reportWithVolumes}, for an existing report. */
   public static StatusReport requireVolumes(StatusReport report, String catalog)
-      throws RefusedException {
+      throws BackstayException {
     if (report.catalogConfirmed().isPresent()) return report;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.UNREACHABLE, "the list of volumes is not available")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.UNREACHABLE, "the list of volumes is not available")
             .attempted("query the catalog " + catalog)
-            .found(report.notUp().getOrDefault(catalog, "the request timed out"))
+            .found(report.unreachableProcesses().getOrDefault(catalog, "the request timed out"))
             .next("check the servers with 'backstay status', then try again"));
   }
 
@@ -76,50 +78,51 @@ public final class StatusClient {
    * The verdict for a monitoring system.
    *
    * @param volumes empty for the whole group, including its servers
-   * @throws RefusedException {@code unknown-volume}
+   * @throws BackstayException {@code unknown-volume}
    */
-  public Health health(List<String> volumes, Health.AgesMax ages)
-      throws RefusedException, IOException, InterruptedException {
-    for (String volume : volumes) VolumeRecords.find(connection.servers(), volume);
-    return Health.of(withVolumes(), volumes, ages);
+  public HealthReport health(List<String> volumes, HealthReport.AgeLimits ages)
+      throws BackstayException, IOException, InterruptedException {
+    for (String volume : volumes) VolumeLookup.find(connection.servers(), volume);
+    return HealthReport.of(reportWithVolumes(), volumes, ages);
   }
 
   /**
    * What is wrong, and how to fix it.
    *
    * @param volume limits the diagnosis to this volume and the servers; empty for the whole group
-   * @throws RefusedException {@code unknown-volume}
+   * @throws BackstayException {@code unknown-volume}
    */
   public Diagnosis diagnose(Optional<String> volume)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     StatusReport report = report();
     boolean isUnknown =
         volume.isPresent()
-            && !report.isCatalogAway(connection.catalogName())
+            && !report.isCatalogUnreachable(connection.catalogName())
             && report.volumes().stream().noneMatch(one -> one.name().equals(volume.get()));
-    if (isUnknown) throw VolumeRecords.unknown(connection.servers().catalog(), volume.get());
+    if (isUnknown)
+      throw VolumeLookup.unknownVolumeError(connection.servers().catalog(), volume.get());
     List<Problem> problems =
         report.problems().stream()
-            .filter(one -> volume.isEmpty() || one.concerns(volume.get()))
+            .filter(one -> volume.isEmpty() || one.affectsVolume(volume.get()))
             .toList();
     return new Diagnosis(
         report.time(), problems, Diagnosis.unknown(report, connection.catalogName()));
   }
 
   /** All servers, with the volumes that depend on each. */
-  public Partial<List<ListedServer>> servers()
-      throws RefusedException, IOException, InterruptedException {
-    StatusReport report = withVolumes();
-    return new Partial<>(servers(report), report.serversNotUp());
+  public PartialResult<List<ServerSummary>> servers()
+      throws BackstayException, IOException, InterruptedException {
+    StatusReport report = reportWithVolumes();
+    return new PartialResult<>(servers(report), report.unreachableServers());
   }
 
   /** The progress of new copies and of the repair of pools. */
-  public Partial<RepairStatus> repairs() throws IOException, InterruptedException {
+  public PartialResult<RepairStatus> repairs() throws IOException, InterruptedException {
     return RepairStatus.of(report());
   }
 
   /** All hosts, by name. */
-  public List<ListedHost> hosts() throws IOException, InterruptedException {
+  public List<HostSummary> hosts() throws IOException, InterruptedException {
     return hosts(report().servers(), connection.catalogName());
   }
 
@@ -128,10 +131,10 @@ public final class StatusClient {
    * @param lastSeen when a server that is not UP last answered, if that is known
    * @param volumes the volumes that depend on the server, sorted by name
    */
-  public record ListedServer(
+  public record ServerSummary(
       String name,
       Role role,
-      String node,
+      String host,
       Map<String, String> labels,
       String address,
       StatusReport.State state,
@@ -139,17 +142,19 @@ public final class StatusClient {
       List<String> volumes) {}
 
   /** The servers in a report. */
-  public static List<ListedServer> servers(StatusReport report) {
+  public static List<ServerSummary> servers(StatusReport report) {
     return report.servers().stream()
         .map(server ->
-            new ListedServer(
+            new ServerSummary(
                 server.name(),
                 server.role(),
-                server.node(),
+                server.host(),
                 server.labels(),
                 server.address(),
                 down(report, server).isPresent() ? StatusReport.State.DOWN : server.state(),
-                down(report, server).flatMap(NewCopyFacts.Down::lastSeen).or(server::since),
+                down(report, server)
+                    .flatMap(ReplicaRepairInfo.DownServer::lastSeen)
+                    .or(server::since),
                 report.volumes().stream()
                     .filter(volume -> uses(volume).anyMatch(server.name()::equals))
                     .map(StatusReport.Volume::name)
@@ -157,9 +162,10 @@ public final class StatusClient {
         .toList();
   }
 
-  private static Optional<NewCopyFacts.Down> down(StatusReport report, StatusReport.Server server) {
+  private static Optional<ReplicaRepairInfo.DownServer> down(
+      StatusReport report, StatusReport.Server server) {
     return report.newCopies().stream()
-        .flatMap(facts -> facts.down().stream())
+        .flatMap(info -> info.down().stream())
         .filter(
             one -> one.server().equals(server.name()) && server.state() != StatusReport.State.UP)
         .findFirst();
@@ -167,38 +173,38 @@ public final class StatusClient {
 
   /** Includes a previous proxy that still holds diffs of the volume. */
   private static Stream<String> uses(StatusReport.Volume volume) {
-    Hops hops = volume.hops();
+    PipelineStatus pipelineStatus = volume.hops();
     return Stream.of(
             Stream.of(volume.storage()),
-            hops.proxies().stream().map(Hops.AtProxy::server),
-            hops.archives().stream().map(Hops.AtArchive::server),
-            hops.replicas().stream().map(Hops.AtArchive::server))
+            pipelineStatus.proxies().stream().map(PipelineStatus.ProxyStage::server),
+            pipelineStatus.archives().stream().map(PipelineStatus.ArchiveStage::server),
+            pipelineStatus.replicas().stream().map(PipelineStatus.ArchiveStage::server))
         .flatMap(names -> names);
   }
 
   /**
    * @param hasCatalog whether this is the first host, which has a catalog node and the group's keys
-   * @param away its servers that are currently unreachable
+   * @param unreachable its servers that are currently unreachable
    * @param certificateDaysLeft days until the earliest certificate expiry; empty if no server
    *     responds
    */
-  public record ListedHost(
+  public record HostSummary(
       String host,
       String address,
       boolean hasCatalog,
       List<String> servers,
-      List<String> away,
+      List<String> unreachable,
       Optional<Long> certificateDaysLeft) {}
 
   /** The hosts of these servers, by name. */
-  public static List<ListedHost> hosts(List<StatusReport.Server> servers, String catalog) {
-    List<ListedHost> hosts = new ArrayList<>();
+  public static List<HostSummary> hosts(List<StatusReport.Server> servers, String catalog) {
+    List<HostSummary> hosts = new ArrayList<>();
     servers.stream()
         .collect(
-            Collectors.groupingBy(StatusReport.Server::node, TreeMap::new, Collectors.toList()))
+            Collectors.groupingBy(StatusReport.Server::host, TreeMap::new, Collectors.toList()))
         .forEach((host, value) ->
             hosts.add(
-                new ListedHost(
+                new HostSummary(
                     host,
                     ServerRecord.hostOf(value.getFirst().address()),
                     value.stream().anyMatch(server -> server.name().equals(catalog)),

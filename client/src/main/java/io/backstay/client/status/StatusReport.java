@@ -7,12 +7,12 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.AttachmentStatus;
-import io.backstay.wire.CatalogFacts;
-import io.backstay.wire.Crashes;
-import io.backstay.wire.NewCopyFacts;
-import io.backstay.wire.PoolFacts;
-import io.backstay.wire.Recoverable;
+import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CrashSeries;
+import io.backstay.wire.PoolInfo;
+import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.wire.Reply;
+import io.backstay.wire.TrashEntry;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -41,7 +41,7 @@ public record StatusReport(
     String group,
     String directory,
     Instant time,
-    Process supervisor,
+    ProcessStatus supervisor,
     List<Server> servers,
     Temporal temporal,
     Optional<Instant> catalogConfirmed,
@@ -50,9 +50,9 @@ public record StatusReport(
     List<CurrentOperation> operations,
     @JsonIgnore int protocol,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SimulatedFailure> simulated,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Recoverable> deleted,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<TrashEntry> deleted,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketStatus> buckets,
-    @JsonIgnore Optional<NewCopyFacts> newCopies,
+    @JsonIgnore Optional<ReplicaRepairInfo> newCopies,
     @JsonIgnore List<Problem> serverProblems) {
   /**
    * Renewal is due six months before expiry. With fewer days than this left, it must have failed.
@@ -66,7 +66,7 @@ public record StatusReport(
             serverProblems.stream(),
             volumes.stream()
                 .flatMap(volume -> volume.problems().stream())
-                .filter(problem -> !problem.isOfServer()))
+                .filter(problem -> !problem.isCausedByServer()))
         .forEach(problem -> all.putIfAbsent(problem.id(), problem));
     return List.copyOf(all.values());
   }
@@ -92,12 +92,12 @@ public record StatusReport(
   }
 
   /** The servers that did not respond, including Temporal, with the reason if known. */
-  public Map<String, String> notUp() {
+  public Map<String, String> unreachableProcesses() {
     Map<String, String> reasons = new LinkedHashMap<>();
     for (Server server : servers)
-      if (server.state() != State.UP) reasons.put(server.name(), server.trouble().orElse("down"));
+      if (server.state() != State.UP) reasons.put(server.name(), server.error().orElse("down"));
     if (temporal.state() != State.UP)
-      reasons.put(HostFacts.TEMPORAL, temporal.trouble().orElse("down"));
+      reasons.put(HostInfo.TEMPORAL, temporal.error().orElse("down"));
     return reasons;
   }
 
@@ -111,16 +111,16 @@ public record StatusReport(
    *
    * @param first name of the first host's node
    */
-  public boolean isCatalogAway(String first) {
+  public boolean isCatalogUnreachable(String first) {
     return catalog
         .map(nodes -> nodes.leader().isEmpty())
-        .orElseGet(() -> notUp().containsKey(first));
+        .orElseGet(() -> unreachableProcesses().containsKey(first));
   }
 
-  /** Like {@link #notUp}, without Temporal. */
-  public Map<String, String> serversNotUp() {
-    Map<String, String> reasons = notUp();
-    reasons.remove(HostFacts.TEMPORAL);
+  /** Like {@link #unreachableProcesses}, without Temporal. */
+  public Map<String, String> unreachableServers() {
+    Map<String, String> reasons = unreachableProcesses();
+    reasons.remove(HostInfo.TEMPORAL);
     return reasons;
   }
 
@@ -135,12 +135,12 @@ public record StatusReport(
   }
 
   /** A process that cannot be queried over a connection. */
-  public record Process(Optional<Long> pid, State state) {}
+  public record ProcessStatus(Optional<Long> pid, State state) {}
 
   /**
    * @param since if the state is UNKNOWN, when the server was last UP, if ever
    * @param certificateDaysLeft days until its current certificate expires
-   * @param trouble the reason why it is not UP
+   * @param error the reason why it is not UP
    * @param disk the disk that holds its data
    * @param labels its location labels, from the catalog
    * @param otherCatalog present if the server's history has diverged from the catalog's
@@ -151,7 +151,7 @@ public record StatusReport(
   public record Server(
       String name,
       Role role,
-      String node,
+      String host,
       Optional<Long> pid,
       String address,
       State state,
@@ -159,13 +159,13 @@ public record StatusReport(
       Optional<Instant> started,
       Optional<String> software,
       Optional<Long> certificateDaysLeft,
-      Optional<String> trouble,
-      Optional<ServerDisk> disk,
+      Optional<String> error,
+      Optional<ServerDiskUsage> disk,
       Map<String, String> labels,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> otherCatalog,
-      @JsonIgnore List<Reply.OlderCopy> copies,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Crashes> crashes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolFacts> pool) {}
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogInfo> otherCatalog,
+      @JsonIgnore List<Reply.StaleClone> copies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CrashSeries> crashes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool) {}
 
   /**
    * The log of a volume.
@@ -176,7 +176,7 @@ public record StatusReport(
    * @param notWrittenBytes recent log bytes that may not have reached the data device
    * @param secondsToFull time until the log is full at this rate, if no space is released
    * @param protectedNow whether the log is kept for an archive
-   * @param givenUp when the log overflowed and its oldest part was discarded
+   * @param discarded when the log overflowed and its oldest part was discarded
    */
   public record Log(
       long usedBytes,
@@ -187,22 +187,22 @@ public record StatusReport(
       Optional<Long> secondsToFull,
       int session,
       boolean protectedNow,
-      Optional<Instant> givenUp,
+      Optional<Instant> discarded,
       int cuts,
-      Optional<Newest> newestCut) {
-    static Log of(Reply.LogFacts facts) {
+      Optional<NewestPoint> newestCut) {
+    static Log of(Reply.LogInfo info) {
       return new Log(
-          facts.usedBytes(),
-          facts.capacityBytes(),
-          facts.bytesPerSecond(),
-          facts.notDurableBytes(),
-          facts.notWrittenBytes(),
-          facts.secondsToFull(),
-          facts.session(),
-          facts.protectedNow(),
-          facts.givenUp(),
-          facts.cuts(),
-          facts.newestCut().map(cut -> new Newest(cut.gid(), cut.time())));
+          info.usedBytes(),
+          info.capacityBytes(),
+          info.bytesPerSecond(),
+          info.notDurableBytes(),
+          info.notWrittenBytes(),
+          info.secondsToFull(),
+          info.session(),
+          info.protectedNow(),
+          info.discarded(),
+          info.cuts(),
+          info.newestCut().map(cut -> new NewestPoint(cut.gid(), cut.time())));
     }
   }
 
@@ -215,7 +215,7 @@ public record StatusReport(
       String namespace,
       State state,
       Optional<Instant> since,
-      Optional<String> trouble) {}
+      Optional<String> error) {}
 
   /**
    * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for
@@ -246,7 +246,7 @@ public record StatusReport(
       Optional<AttachmentStatus> attachment,
       List<String> clients,
       Optional<Log> log,
-      Optional<Newest> newestRestorable,
+      Optional<NewestPoint> newestRestorable,
       Optional<Instant> upToDateAt,
       Optional<Long> ageSeconds,
       Optional<Instant> unknownSince,
@@ -257,12 +257,12 @@ public record StatusReport(
       String primary,
       List<String> proxies,
       List<Standby> standbys,
-      Hops hops,
+      PipelineStatus hops,
       @JsonIgnore List<Problem> problems) {
     /** One line for each problem. */
     @JsonProperty
-    public List<String> trouble() {
-      return problems.stream().map(Problem::line).toList();
+    public List<String> errors() {
+      return problems.stream().map(Problem::summary).toList();
     }
 
     /** False for a retired volume or a detached VM disk, whose newest point may be of any age. */
@@ -273,7 +273,7 @@ public record StatusReport(
     /** Computed from the other fields. */
     @JsonProperty
     public Protection protection() {
-      Hops.AtArchive archive = hops.archive(primary);
+      PipelineStatus.ArchiveStage archive = hops.archive(primary);
       if (archive.state() != State.UP) return Protection.UNKNOWN;
       if (newestRestorable.isEmpty()) return Protection.NONE;
       if (state.equals(RETIRED)) return Protection.RETIRED;
@@ -296,11 +296,11 @@ public record StatusReport(
   public record Standby(
       String storage, String state, Optional<String> nbdUri, String device, boolean successor) {
     /** Human-readable text. */
-    public String words() {
+    public String description() {
       return "%s, %s%s"
           .formatted(
               storage,
-              nbdUri.map(uri -> "served at " + uri).orElseGet(() -> stateWords(state, false)),
+              nbdUri.map(uri -> "served at " + uri).orElseGet(() -> describeState(state, false)),
               successor ? ", about to become the target" : "");
     }
   }
@@ -311,7 +311,7 @@ public record StatusReport(
    *
    * @param served whether clients can connect; a fault can make this false in any state
    */
-  public static String stateWords(String state, boolean served) {
+  public static String describeState(String state, boolean served) {
     return switch (state) {
       case "CLEAR" -> "unknown to its storage server";
       case "SYNC_READY", "TARGET" -> served ? "served" : "not served";
@@ -347,16 +347,16 @@ public record StatusReport(
     UNKNOWN;
 
     /** Whether each write is expected to reach the archive through the log within seconds. */
-    boolean isOfLog() {
+    boolean isLogBased() {
       return this == CONTINUOUS || this == INTERRUPTED;
     }
 
     /** For example, "full backups". */
-    public String words() {
+    public String description() {
       return name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
   }
 
   /** The newest point of a volume, or the newest cut of its log. */
-  public record Newest(long gid, Instant time) {}
+  public record NewestPoint(long gid, Instant time) {}
 }

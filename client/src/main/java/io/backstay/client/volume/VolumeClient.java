@@ -1,33 +1,33 @@
 package io.backstay.client.volume;
 
-import io.backstay.client.connection.Connection;
-import io.backstay.client.connection.Failure;
-import io.backstay.client.connection.ServerAnswers;
-import io.backstay.client.connection.VolumeRecords;
-import io.backstay.client.point.ArchivePoints;
-import io.backstay.client.run.Approval;
-import io.backstay.client.run.Completed;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.point.PointBrowser;
+import io.backstay.client.run.CompletedRun;
+import io.backstay.client.run.GrantIssuer;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
-import io.backstay.client.status.ServerDisk;
+import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.status.StatusReport;
-import io.backstay.model.LogPlan;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.ArchiveChoice;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command.Kick;
-import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
+import io.backstay.wire.TrashEntry;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.ClearVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
@@ -45,14 +45,14 @@ import java.util.stream.Stream;
 /** The group's volumes. All methods refuse an unknown volume name with {@code unknown-volume}. */
 public final class VolumeClient {
   private static final int POINTS_MAX = 10;
-  private static final int ADDED_AT_ONCE = 4;
+  private static final int ADD_CONCURRENCY = 4;
 
-  private final Connection connection;
-  private final Servers servers;
+  private final ClientConnection connection;
+  private final ServerRpc servers;
   private final StatusClient status;
   private final RunClient runs;
 
-  public VolumeClient(Connection connection, StatusClient status) {
+  public VolumeClient(ClientConnection connection, StatusClient status) {
     this.connection = connection;
     this.servers = connection.servers();
     this.status = status;
@@ -60,45 +60,46 @@ public final class VolumeClient {
   }
 
   /** The catalog's records of all volumes, by name. No other server is asked. */
-  public Map<String, ProtectionRecord> records() throws IOException, InterruptedException {
+  public Map<String, VolumeRecord> records() throws IOException, InterruptedException {
     return servers.catalog().volumes();
   }
 
   /** The catalog's record of one volume. */
-  public ProtectionRecord record(String volume)
-      throws RefusedException, IOException, InterruptedException {
-    return VolumeRecords.find(servers, volume);
+  public VolumeRecord record(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    return VolumeLookup.find(servers, volume);
   }
 
   /** The state of one volume at all its servers, and its newest points. */
-  public Shown show(String volume) throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = record(volume);
-    StatusReport report = status.withVolumes();
+  public VolumeDetails describe(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = record(volume);
+    StatusReport report = status.reportWithVolumes();
     StatusReport.Volume found =
         report.volumes().stream()
             .filter(one -> one.name().equals(volume))
             .findFirst()
             .orElseThrow(() ->
-                new RefusedException(RefusalCode.UNKNOWN_VOLUME, volume + " was just removed"));
-    Optional<ArchivePoints.Newest> newest = newest(servers, record, found);
-    return new Shown(
+                new BackstayException(ErrorCode.UNKNOWN_VOLUME, volume + " was just removed"));
+    Optional<PointBrowser.NewestPoints> newest = newest(servers, record, found);
+    return new VolumeDetails(
         found,
         record.kind() == VolumeKind.LOGGED
             ? Optional.of(VolumeSettings.of(record))
             : Optional.empty(),
-        newest.map(ArchivePoints.Newest::points),
-        newest.flatMap(ArchivePoints.Newest::count),
-        ServerDisk.of(found, report));
+        newest.map(PointBrowser.NewestPoints::points),
+        newest.flatMap(PointBrowser.NewestPoints::count),
+        ServerDiskUsage.of(found, report));
   }
 
   /** Empty if the primary archive did not answer the survey; asking again would also fail. */
-  private static Optional<ArchivePoints.Newest> newest(
-      Servers servers, ProtectionRecord record, StatusReport.Volume volume)
-      throws IOException, InterruptedException, RefusedException {
+  private static Optional<PointBrowser.NewestPoints> newest(
+      ServerRpc servers, VolumeRecord record, StatusReport.Volume volume)
+      throws IOException, InterruptedException, BackstayException {
     if (volume.hops().archive(volume.primary()).state() != StatusReport.State.UP)
       return Optional.empty();
     try {
-      return Optional.of(ArchivePoints.of(servers, record, null).glance(POINTS_MAX));
+      return Optional.of(PointBrowser.of(servers, record, null).newestWithCount(POINTS_MAX));
     } catch (UnreachableException e) {
       return Optional.empty();
     }
@@ -110,34 +111,35 @@ public final class VolumeClient {
    *
    * @param added called for each volume as soon as it is added
    */
-  public Added addAll(
+  public AddResult addAll(
       List<AddVolumeWorkflow.Input> inputs, Consumer<AddVolumeWorkflow.Result> added)
       throws IOException, InterruptedException {
-    Added result = new Added(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-    Deque<Adding> running = new ArrayDeque<>();
+    AddResult result = new AddResult(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    Deque<PendingAdd> running = new ArrayDeque<>();
     for (AddVolumeWorkflow.Input input : inputs) {
-      if (running.size() == ADDED_AT_ONCE) finish(running.poll(), added, result);
+      if (running.size() == ADD_CONCURRENCY) finish(running.poll(), added, result);
       try {
-        running.add(new Adding(input, runs.start(input)));
-      } catch (RefusedException e) {
-        result.failed.add(new Failed(input.volume(), Failure.of(e.refusal())));
+        running.add(new PendingAdd(input, runs.start(input)));
+      } catch (BackstayException e) {
+        result.failed.add(new AddFailure(input.volume(), CommandError.of(e.error())));
       }
     }
-    for (Adding one : running) finish(one, added, result);
+    for (PendingAdd one : running) finish(one, added, result);
     return result;
   }
 
-  private record Adding(AddVolumeWorkflow.Input input, RunHandle<AddVolumeWorkflow.Result> run) {}
+  private record PendingAdd(
+      AddVolumeWorkflow.Input input, RunHandle<AddVolumeWorkflow.Result> run) {}
 
-  private void finish(Adding one, Consumer<AddVolumeWorkflow.Result> added, Added result)
+  private void finish(PendingAdd one, Consumer<AddVolumeWorkflow.Result> added, AddResult result)
       throws IOException, InterruptedException {
     try {
       result.added.add(one.run.await());
       added.accept(result.added.getLast().result());
-    } catch (RefusedException e) {
-      if (e.refusal().code() == RefusalCode.ALREADY_EXISTS && isThere(one.input, servers.catalog()))
+    } catch (BackstayException e) {
+      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(one.input, servers.catalog()))
         result.existing.add(one.input.volume());
-      else result.failed.add(new Failed(one.input.volume(), Failure.of(e.refusal())));
+      else result.failed.add(new AddFailure(one.input.volume(), CommandError.of(e.error())));
     }
   }
 
@@ -145,26 +147,27 @@ public final class VolumeClient {
    * Compares more than the name, because a different volume may have the same name, and even the
    * same path on another host.
    */
-  private static boolean isThere(AddVolumeWorkflow.Input input, CatalogView view) {
-    ProtectionRecord record = view.volumes().get(input.volume());
+  private static boolean exists(AddVolumeWorkflow.Input input, CatalogView view) {
+    VolumeRecord record = view.volumes().get(input.volume());
     if (record == null || record.kind() != input.kind()) return false;
     if (input.storage() != null && !input.storage().equals(record.storage())) return false;
     if (input.device() == null) return input.sizeBytes() == record.sizeBytes();
-    Place place = Place.parse("device", input.device());
-    return place.path().equals(record.device())
-        && (place.node().isEmpty()
-            || place.node().equals(view.server(record.storage()).map(ServerRecord::node)));
+    HostPath hostPath = HostPath.parse("device", input.device());
+    return hostPath.path().equals(record.device())
+        && (hostPath.host().isEmpty()
+            || hostPath.host().equals(view.server(record.storage()).map(ServerRecord::host)));
   }
 
   /** Re-adds a volume to the catalog, using other servers' records. Those servers are unchanged. */
-  public Adopted adopt(String volume) throws RefusedException, IOException, InterruptedException {
-    return new Adoption(servers, volume).run();
+  public AdoptResult adopt(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    return new VolumeAdopter(servers, volume).adopt();
   }
 
   /** What a run with this input would delete, and what would be kept. */
-  public ClearEffect previewClear(ClearVolumeWorkflow.Input input)
-      throws RefusedException, IOException, InterruptedException {
-    return ClearEffect.of(servers, input.volume(), Boolean.TRUE.equals(input.deleteData()));
+  public ClearPreview previewClear(ClearVolumeWorkflow.Input input)
+      throws BackstayException, IOException, InterruptedException {
+    return ClearPreview.of(servers, input.volume(), Boolean.TRUE.equals(input.deleteData()));
   }
 
   /**
@@ -173,23 +176,24 @@ public final class VolumeClient {
    * @param name name of the volume or of one of its cleared copies, such as vol0~2026-12-23
    */
   public RunHandle<UndeleteWorkflow.Result> undelete(String name)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     UndeleteWorkflow.Input input = UndeleteWorkflow.Input.of(name);
     // If there is no such volume, the run reports the error.
-    Optional<Recoverable> wanted = Recoverable.volume(status.withVolumes().deleted(), name);
+    Optional<TrashEntry> wanted = TrashEntry.volume(status.reportWithVolumes().deleted(), name);
     if (wanted.isPresent())
-      new Approval(connection)
+      new GrantIssuer(connection)
           .permitPaths(input.volume(), places(servers, record(wanted.get().copy())));
     return runs.start(input);
   }
 
   /** The volume's paths. Clearing revoked their permission, so they need a new one (rule U2). */
-  private static List<String> places(Servers servers, ProtectionRecord record)
+  private static List<String> places(ServerRpc servers, VolumeRecord record)
       throws IOException, InterruptedException {
     if (record.retired().isPresent()) return List.of();
-    String node = servers.catalog().server(record.storage()).orElseThrow().node();
-    return Stream.concat(Stream.of(record.device()), record.log().stream().map(LogPlan::path))
-        .map(path -> PathPermission.place(node, path))
+    String host = servers.catalog().server(record.storage()).orElseThrow().host();
+    return Stream.concat(
+            Stream.of(record.device()), record.log().stream().map(WriteLogConfig::path))
+        .map(path -> PathPermission.hostPath(host, path))
         .toList();
   }
 
@@ -197,29 +201,30 @@ public final class VolumeClient {
    * Controls how a logged volume is served.
    *
    * @param storage null for the volume's target
-   * @throws RefusedException {@code needs-log} for a plain volume
+   * @throws BackstayException {@code needs-log} for a plain volume
    */
-  public Serving serving(String volume, String storage)
-      throws RefusedException, IOException, InterruptedException {
-    return new Serving(servers, volume, storage);
+  public ServedVolumeClient servedVolume(String volume, String storage)
+      throws BackstayException, IOException, InterruptedException {
+    return new ServedVolumeClient(servers, volume, storage);
   }
 
   /** Makes the storage and the proxies of a logged volume retry failed transfers now. */
-  public Kicked kick(String volume) throws RefusedException, IOException, InterruptedException {
-    ProtectionRecord record = record(volume);
-    ArchiveChoice.requireLog(record, "retry the failed transfers of");
-    ServerAnswers<Reply.Done> answers =
-        kick(servers, record).orRefused("retry the failed transfers of " + volume);
-    return new Kicked(volume, answers.done(), answers.notDone());
+  public KickResult kick(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = record(volume);
+    ArchiveSelector.requireLog(record, "retry the failed transfers of");
+    FanOutResult<Reply.Done> replies =
+        kick(servers, record).requireAnySuccess("retry the failed transfers of " + volume);
+    return new KickResult(volume, replies.succeededServers(), replies.failures());
   }
 
   /** A proxy that never received any log does not know the volume and has nothing to send. */
-  static ServerAnswers<Reply.Done> kick(Servers servers, ProtectionRecord record)
+  static FanOutResult<Reply.Done> kick(ServerRpc servers, VolumeRecord record)
       throws IOException, InterruptedException {
     Kick kick = new Kick(record.volume());
-    return ServerAnswers.ask(servers, record.senders(), kick, Reply.Done.class)
-        .excusing(one ->
-            one.code() == RefusalCode.UNKNOWN_VOLUME && !one.server().equals(record.storage()));
+    return FanOutResult.callAll(servers, record.storageAndProxies(), kick, Reply.Done.class)
+        .ignoringFailures(one ->
+            one.code() == ErrorCode.UNKNOWN_VOLUME && !one.server().equals(record.storage()));
   }
 
   /**
@@ -231,34 +236,35 @@ public final class VolumeClient {
    * @param pointCount total number of points
    * @param disks the disks of the servers that store the volume's data
    */
-  public record Shown(
+  public record VolumeDetails(
       StatusReport.Volume volume,
       Optional<VolumeSettings> settings,
       Optional<List<Point>> points,
       Optional<Integer> pointCount,
-      List<ServerDisk> disks) {}
+      List<ServerDiskUsage> disks) {}
 
   /**
    * The servers that were asked to retry.
    *
    * @param notDone servers that failed; if there are any, the exit code is 3
    */
-  public record Kicked(String volume, List<String> servers, List<ServerAnswers.NotDone> notDone) {}
+  public record KickResult(
+      String volume, List<String> servers, List<FanOutResult.ServerFailure> notDone) {}
 
   /**
    * @param existing volumes that the group already had, with the same kind and device
    */
-  public record Added(
-      List<Completed<AddVolumeWorkflow.Result>> added,
+  public record AddResult(
+      List<CompletedRun<AddVolumeWorkflow.Result>> added,
       List<String> existing,
-      List<Failed> failed) {}
+      List<AddFailure> failed) {}
 
   /** A volume that could not be added. */
-  public record Failed(String volume, Failure error) {}
+  public record AddFailure(String volume, CommandError error) {}
 
   /**
    * @param servers the servers that have the volume
    */
-  public record Adopted(
+  public record AdoptResult(
       String volume, String storage, List<String> archives, List<String> servers) {}
 }

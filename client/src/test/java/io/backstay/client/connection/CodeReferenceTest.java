@@ -3,7 +3,7 @@ package io.backstay.client.connection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,17 +26,23 @@ class CodeReferenceTest {
 
   @Test
   void theListOfErrorsIsUpToDate() throws IOException {
-    String file = RefusalCode.class.getName().replace('.', '/') + ".java";
+    String file = ErrorCode.class.getName().replace('.', '/') + ".java";
     String source = Files.readString(ROOT.resolve("wire-protocol/src/main/java").resolve(file));
     Set<String> rows = new TreeSet<>();
-    for (RefusalCode code : RefusalCode.values()) {
-      String retried = code.advice() == RefusalCode.Advice.RETRY ? "yes" : "no";
-      rows.add(row(code.word(), comment(source, code), code.exitCode(), retried));
+    for (ErrorCode code : ErrorCode.values()) {
+      String retried = code.retryAdvice() == ErrorCode.RetryAdvice.RETRY ? "yes" : "no";
+      rows.add(row(code.externalName(), comment(source, code), code.exitCode(), retried));
     }
-    rows.add(row("failed", "An I/O error, such as an unreadable file.", Failure.EXIT_FAILED, "no"));
-    rows.add(row("internal", "A bug in Backstay. Please report it.", Failure.EXIT_FAILED, "no"));
     rows.add(
-        row("detached", "You pressed Ctrl-C. The run continues.", Failure.EXIT_DETACHED, "no"));
+        row("failed", "An I/O error, such as an unreadable file.", CommandError.EXIT_FAILED, "no"));
+    rows.add(
+        row("internal", "A bug in Backstay. Please report it.", CommandError.EXIT_FAILED, "no"));
+    rows.add(
+        row(
+            "detached",
+            "You pressed Ctrl-C. The run continues.",
+            CommandError.EXIT_DETACHED,
+            "no"));
 
     String header = "\n| code | meaning | exit code | retried |\n|---|---|---|---|\n";
     assertPage(ERRORS, handWritten(ERRORS) + header + String.join("", rows));
@@ -48,9 +54,12 @@ class CodeReferenceTest {
     Set<String> rows = new TreeSet<>();
     for (Problem.Kind kind : Problem.Kind.values()) {
       String row =
-          "| `%s` | %s |".formatted(kind.word(), kind.isCritical() ? "critical" : "warning");
+          "| `%s` | %s |"
+              .formatted(kind.externalName(), kind.isCritical() ? "critical" : "warning");
       rows.add(row + "\n");
-      advice = advice.replaceAll("\\| `%s` \\| (critical|warning) \\|".formatted(kind.word()), row);
+      advice =
+          advice.replaceAll(
+              "\\| `%s` \\| (critical|warning) \\|".formatted(kind.externalName()), row);
     }
 
     assertPage(FINDINGS, advice + "\n| finding | level |\n|---|---|\n" + String.join("", rows));
@@ -60,7 +69,7 @@ class CodeReferenceTest {
   void eachFindingIsExplained() throws IOException {
     String advice = handWritten(FINDINGS);
     assertThat(Problem.Kind.values())
-        .allMatch(kind -> advice.contains("`%s`".formatted(kind.word())));
+        .allMatch(kind -> advice.contains("`%s`".formatted(kind.externalName())));
   }
 
   private static String row(String code, String meaning, int exitCode, String retried) {
@@ -68,7 +77,7 @@ class CodeReferenceTest {
   }
 
   /** The constant's doc comment on one line, without citations of rules. */
-  private static String comment(String source, RefusalCode code) {
+  private static String comment(String source, ErrorCode code) {
     Matcher comment =
         Pattern.compile("/\\*\\*([^/]*)\\*/\\s*(@\\w+\\s+)?" + code.name() + "\\(").matcher(source);
     assertThat(comment.find()).as("%s has a doc comment without a slash", code).isTrue();

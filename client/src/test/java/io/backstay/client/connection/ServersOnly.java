@@ -1,15 +1,15 @@
 package io.backstay.client.connection;
 
 import io.backstay.authority.Signer;
-import io.backstay.seam.Time;
-import io.backstay.wire.Servers;
+import io.backstay.seam.Env;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
+import io.backstay.worker.TemporalRunClient;
 
 /** A connection to in-memory servers, without Temporal and without a key. */
-public record ServersOnly(Servers servers) implements Connection {
+public record ServersOnly(ServerRpc servers) implements ClientConnection {
   @Override
-  public String group() {
+  public String groupId() {
     return "g";
   }
 
@@ -19,7 +19,7 @@ public record ServersOnly(Servers servers) implements Connection {
   }
 
   @Override
-  public Runs runs() throws UnreachableException {
+  public TemporalRunClient runs() throws UnreachableException {
     throw new UnreachableException("no Temporal", null);
   }
 
@@ -29,7 +29,7 @@ public record ServersOnly(Servers servers) implements Connection {
   }
 
   @Override
-  public Time time() {
-    return Time.system();
+  public Env env() {
+    return Env.system();
   }
 }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.client.connection.ServersOnly;
-import io.backstay.client.point.FoundPoint;
+import io.backstay.client.point.LocatedPoint;
 import io.backstay.files.FileEntry;
 import io.backstay.model.Role;
 import io.backstay.policy.ChosenPoint;
@@ -20,7 +20,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -53,21 +53,21 @@ class FileClientTest {
   private final ByteArrayOutputStream downloaded = new ByteArrayOutputStream();
   private final Deque<Frame> script = new ArrayDeque<>();
   private final FileClient files = new FileClient(new ServersOnly(new Scripted()));
-  private FoundPoint point;
+  private LocatedPoint point;
 
   @BeforeEach
   void choosePoint() {
     MemoryServers servers = new MemoryServers(new QuickTime());
     servers.protectLogged("log0", 1);
     point =
-        new FoundPoint(
+        new LocatedPoint(
             "log0",
             new PointSource("a0", Optional.empty(), Optional.empty()),
             new ChosenPoint(servers.points("log0").getFirst(), Optional.empty()));
   }
 
   /** An archive that sends the script, and then disconnects. */
-  private final class Scripted implements Servers, Channel {
+  private final class Scripted implements ServerRpc, Channel {
     @Override
     public Reply call(String server, Command command) {
       throw new UnsupportedOperationException();
@@ -79,7 +79,7 @@ class FileClientTest {
     }
 
     @Override
-    public Channel open(String server) {
+    public Channel openChannel(String server) {
       return this;
     }
 
@@ -144,8 +144,8 @@ class FileClientTest {
             Optional.empty()));
   }
 
-  private FileClient.Got get() throws Exception {
-    return files.get(point, Optional.empty(), "/etc", directory.resolve("to"));
+  private FileClient.ExtractResult get() throws Exception {
+    return files.extract(point, Optional.empty(), "/etc", directory.resolve("to"));
   }
 
   private void download() throws Exception {
@@ -201,7 +201,7 @@ class FileClientTest {
     found(FileEntry.Kind.DIRECTORY);
     file("shifted", "wrong");
     begin("short", 9);
-    send(new Message.FilesAgain());
+    send(new Message.FilesRestart());
     file("good", "right");
     send(new Message.FilesEnd(Optional.of("damaged")));
 
@@ -243,8 +243,9 @@ class FileClientTest {
             "etc.links.txt");
   }
 
-  private void restore(ImageFile.Existing existing) throws Exception {
-    try (ImageFile file = ImageFile.create(directory.resolve("image"), existing)) {
+  private void restore(ImageFileWriter.OverwritePolicy overwritePolicy) throws Exception {
+    try (ImageFileWriter file =
+        ImageFileWriter.create(directory.resolve("image"), overwritePolicy)) {
       files.restore(point, file, 0, _ -> {});
     }
   }
@@ -253,23 +254,26 @@ class FileClientTest {
   void anExistingFileIsReplacedOnlyOnRequestAndOnlyByAnIntactImage() throws Exception {
     long sizeBytes = point.chosen().point().sizeBytes();
     Path image = Files.writeString(directory.resolve("image"), "mine");
-    assertThatThrownBy(() -> restore(ImageFile.Existing.REFUSE))
+    assertThatThrownBy(() -> restore(ImageFileWriter.OverwritePolicy.REFUSE))
         .hasMessageContaining("already exists");
 
     file("", "x");
     send(END);
-    assertThatThrownBy(() -> restore(ImageFile.Existing.REPLACE)).hasMessageContaining("1 bytes");
+    assertThatThrownBy(() -> restore(ImageFileWriter.OverwritePolicy.REPLACE))
+        .hasMessageContaining("1 bytes");
 
     begin("", sizeBytes);
     script.add(
         new Frame(
             new Message.FileBytes(),
-            Payload.received(ByteBuffer.allocate(1), new int[] {1}, () -> {})));
-    assertThatThrownBy(() -> restore(ImageFile.Existing.REPLACE)).hasMessageContaining("checksum");
+            Payload.wrap(ByteBuffer.allocate(1), new int[] {1}, () -> {})));
+    assertThatThrownBy(() -> restore(ImageFileWriter.OverwritePolicy.REPLACE))
+        .hasMessageContaining("checksum");
 
     begin("", sizeBytes);
     bytes("cut");
-    assertThatThrownBy(() -> restore(ImageFile.Existing.REPLACE)).hasMessageContaining("broke off");
+    assertThatThrownBy(() -> restore(ImageFileWriter.OverwritePolicy.REPLACE))
+        .hasMessageContaining("broke off");
     assertThat(image).hasContent("mine");
     assertThat(everything()).containsExactly("image");
 
@@ -277,7 +281,7 @@ class FileClientTest {
     bytes("new");
     send(new Message.FileZeroes(sizeBytes - 3));
     send(END);
-    restore(ImageFile.Existing.REPLACE);
+    restore(ImageFileWriter.OverwritePolicy.REPLACE);
     assertThat(image).hasSize(sizeBytes);
   }
 }

@@ -6,12 +6,12 @@ import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
-import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.PartialResult;
 import io.backstay.client.connection.ServersOnly;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointSource;
 import io.backstay.twin.Schema;
@@ -35,15 +35,15 @@ class ExportsTest {
     servers.stop("a1");
   }
 
-  private ExportClient.Opened open(long gid, String name, boolean writable) throws Exception {
+  private ExportClient.OpenResult open(long gid, String name, boolean writable) throws Exception {
     Point point = servers.points("log0").get((int) gid);
     ChosenPoint.Gap gap =
         new ChosenPoint.Gap(
             point.time().plusMillis(1500),
             Duration.ofMillis(1500),
-            ChosenPoint.Evidence.NOTHING_WRITTEN);
+            ChosenPoint.GapEvidence.NOTHING_WRITTEN);
     return exports.open(
-        new FoundPoint(
+        new LocatedPoint(
             "log0",
             new PointSource("a0", Optional.empty(), Optional.empty()),
             new ChosenPoint(point, Optional.of(gap))),
@@ -52,22 +52,22 @@ class ExportsTest {
   }
 
   private static List<String> misfits(String schema, Object answer) {
-    return Schema.of(schema).misfits(Cbor.json().valueToTree(answer));
+    return Schema.of(schema).misfits(Cbor.jsonMapper().valueToTree(answer));
   }
 
   @Test
   void aVolumeWithALongNameCanStillUseDefaultExportNames() {
     for (long gid : new long[] {0, 12, Long.MAX_VALUE}) {
-      String one = ExportClient.nameOf("v".repeat(62) + "a", gid, true);
-      assertThat(Names.require("export", one)).endsWith("-%d-rw".formatted(gid));
-      assertThat(ExportClient.nameOf("v".repeat(62) + "b", gid, true)).isNotEqualTo(one);
+      String one = ExportClient.defaultName("v".repeat(62) + "a", gid, true);
+      assertThat(Names.requireValid("export", one)).endsWith("-%d-rw".formatted(gid));
+      assertThat(ExportClient.defaultName("v".repeat(62) + "b", gid, true)).isNotEqualTo(one);
     }
   }
 
   /** Rule M4: the answer contains the exact time and the gap. */
   @Test
   void anOpenedExportIsReportedWithItsLocationTimeAndGap() throws Exception {
-    ExportClient.Opened opened = open(2, ExportClient.nameOf("log0", 2, false), false);
+    ExportClient.OpenResult opened = open(2, ExportClient.defaultName("log0", 2, false), false);
     assertThat(opened.name()).isEqualTo("log0-2");
     assertThat(opened.nbdUri()).contains("nbd+unix:///log0-2?socket=/x");
     assertThat(opened.time()).isEqualTo(servers.points("log0").get(2).time());
@@ -77,23 +77,24 @@ class ExportsTest {
 
   @Test
   void aRepeatedRequestReturnsTheSameExportAndAConflictingOneIsRefused() throws Exception {
-    ExportClient.Opened first = open(2, "e", false);
+    ExportClient.OpenResult first = open(2, "e", false);
     assertThat(open(2, "e", false)).isEqualTo(first);
     assertThatThrownBy(() -> open(2, "e", true))
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.ALREADY_EXISTS));
-    assertThat(ExportClient.nameOf("log0", 2, true))
-        .isNotEqualTo(ExportClient.nameOf("log0", 2, false));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().code()).isEqualTo(ErrorCode.ALREADY_EXISTS));
+    assertThat(ExportClient.defaultName("log0", 2, true))
+        .isNotEqualTo(ExportClient.defaultName("log0", 2, false));
   }
 
   @Test
   void exportsOfReachableArchivesAreListedAndUnreachableArchivesAreNamed() throws Exception {
     open(2, "e", false);
     open(3, "f", true);
-    Partial<List<ExportClient.Open>> answered = exports.list(Optional.of("log0"), null);
-    List<ExportClient.Open> open = answered.value();
-    assertThat(open).extracting(ExportClient.Open::name).containsExactly("e", "f");
-    assertThat(open).extracting(ExportClient.Open::archive).containsOnly("a0");
+    PartialResult<List<ExportClient.ExportSummary>> answered =
+        exports.list(Optional.of("log0"), null);
+    List<ExportClient.ExportSummary> open = answered.value();
+    assertThat(open).extracting(ExportClient.ExportSummary::name).containsExactly("e", "f");
+    assertThat(open).extracting(ExportClient.ExportSummary::archive).containsOnly("a0");
     assertThat(answered.missing()).containsOnlyKeys("a1");
     assertThat(misfits("export-list", open)).isEmpty();
   }
@@ -108,15 +109,15 @@ class ExportsTest {
   /** An export is known not to exist only if all archives have answered. */
   @Test
   void aMissingExportMayBeOnTheUnreachableArchive() {
-    assertRefused("a0", RefusalCode.NOT_FOUND);
-    assertRefused(null, RefusalCode.UNREACHABLE);
+    assertRefused("a0", ErrorCode.NOT_FOUND);
+    assertRefused(null, ErrorCode.UNREACHABLE);
     servers.stop("a0");
-    assertRefused(null, RefusalCode.UNREACHABLE);
+    assertRefused(null, ErrorCode.UNREACHABLE);
   }
 
-  private void assertRefused(String archive, RefusalCode code) {
+  private void assertRefused(String archive, ErrorCode code) {
     assertThatThrownBy(() -> exports.find("log0", "e", archive))
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
 }

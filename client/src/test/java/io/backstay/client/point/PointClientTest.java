@@ -6,13 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.model.Point;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Map;
@@ -22,15 +22,15 @@ import org.junit.jupiter.api.Test;
 /** What the console asks about a volume at two archives (rule W8). */
 class PointClientTest {
   private final MemoryServers servers = new MemoryServers(new QuickTime());
-  private final PointClient client = new PointClient(new Outlining(), Time.system());
+  private final PointClient client = new PointClient(new Outlining(), Env.system());
 
   /** Each archive's outline is its own name. */
-  private final class Outlining implements Servers {
+  private final class Outlining implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
       if (!(command instanceof Command.OutlinePoints)) return servers.call(server, command);
       servers.call(server, new Command.ListVolumes());
-      return new Reply.Outlines(Map.of("log0", server, "cleared", server));
+      return new Reply.PointOutlines(Map.of("log0", server, "cleared", server));
     }
 
     @Override
@@ -50,8 +50,8 @@ class PointClientTest {
   void aMomentGivesThePointOfARestoreAndItsNeighbours() throws Exception {
     Instant moment = servers.points("log0").get(4).time().plusSeconds(20);
 
-    PointInContext found =
-        client.findInContext("log0", new WhichPoint(null, moment, null, null), null);
+    PointWithNeighbours found =
+        client.findWithNeighbours("log0", new PointSelector(null, moment, null, null), null);
 
     assertThat(found.point().gid()).isEqualTo(4);
     assertThat(found.gapSeconds()).isEqualTo(20);
@@ -61,24 +61,24 @@ class PointClientTest {
 
   @Test
   void pagesEndAtTheOldestAndTheNewestPoint() throws Exception {
-    ArchivePoints points = client.of("log0", null);
+    PointBrowser points = client.browse("log0", null);
 
-    assertThat(points.before(0, 2)).isEmpty();
-    assertThat(points.after(-1, 2)).extracting(Point::gid).containsExactly(0L, 1L);
-    assertThat(points.after(8, 2)).extracting(Point::gid).containsExactly(9L);
-    assertThat(points.after(Long.MAX_VALUE, 2)).isEmpty();
+    assertThat(points.listBefore(0, 2)).isEmpty();
+    assertThat(points.listAfter(-1, 2)).extracting(Point::gid).containsExactly(0L, 1L);
+    assertThat(points.listAfter(8, 2)).extracting(Point::gid).containsExactly(9L);
+    assertThat(points.listAfter(Long.MAX_VALUE, 2)).isEmpty();
   }
 
   @Test
   void anotherArchiveAnswersOnlyIfThePrimaryIsUnreachableAndNoneIsNamed() throws Exception {
-    assertThat(client.reachable("log0", null).archive()).isEqualTo("a0");
+    assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a0");
     assertThat(client.recentHistory().volumes()).isEqualTo(Map.of("log0", "a0"));
 
     servers.stop("a0");
 
-    assertThat(client.reachable("log0", null).archive()).isEqualTo("a1");
+    assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a1");
     assertThat(client.recentHistory().volumes()).isEqualTo(Map.of("log0", "a1"));
-    assertThatThrownBy(() -> client.reachable("log0", "a0").glance(1))
+    assertThatThrownBy(() -> client.browseReachable("log0", "a0").newestWithCount(1))
         .isInstanceOf(UnreachableException.class);
   }
 }

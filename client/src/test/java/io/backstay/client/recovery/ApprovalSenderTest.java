@@ -14,31 +14,33 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** An approval takes two calls, and the recovery no longer asks after the first (rule P10). */
 class ApprovalSenderTest {
-  private static final RecoverWorkflow.Question QUESTION =
-      new RecoverWorkflow.Question("q", "v", "lost", "writes", "RestoreSource");
+  private static final RecoverWorkflow.ApprovalRequest APPROVAL_REQUEST =
+      new RecoverWorkflow.ApprovalRequest("q", "v", "lost", "writes", "RestoreSource");
 
   @ParameterizedTest
   @ValueSource(strings = {"answer", "grant"})
   void theRestoreIsGrantedAlthoughACallFailsOnce(String failing) throws Exception {
     CountDownLatch granted = new CountDownLatch(1);
     var calls =
-        new ApprovalSender.Calls() {
+        new ApprovalSender.RecoveryApi() {
           private boolean isAnswered;
           private boolean hasFailed;
 
           @Override
-          public Optional<RecoverWorkflow.Question> question(String volume) {
-            return isAnswered ? Optional.empty() : Optional.of(QUESTION);
+          public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume) {
+            return isAnswered ? Optional.empty() : Optional.of(APPROVAL_REQUEST);
           }
 
           @Override
-          public void answer(RecoverWorkflow.Question question) throws IOException {
+          public void sendApproval(RecoverWorkflow.ApprovalRequest approvalRequest)
+              throws IOException {
             isAnswered = true;
             failOnce("answer");
           }
 
           @Override
-          public void grant(RecoverWorkflow.Question question) throws IOException {
+          public void issueGrant(RecoverWorkflow.ApprovalRequest approvalRequest)
+              throws IOException {
             failOnce("grant");
             granted.countDown();
           }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Step;
-import io.backstay.diagnosis.Way;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.recovery.HealWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -45,7 +45,7 @@ class HealSelectorTest {
 
   private static Problem problem(Problem.Kind kind) {
     return new Problem(
-        kind, Problem.Subject.volumeAt("vol0", "a0"), "evidence", Remedy.byHand("check a0"));
+        kind, Problem.Subject.volumeAt("vol0", "a0"), "evidence", Remedy.manual("check a0"));
   }
 
   private static Problem healable(String volume, String archive) {
@@ -53,12 +53,13 @@ class HealSelectorTest {
         Problem.Kind.ARCHIVE_DAMAGED,
         Problem.Subject.volumeAt(volume, archive),
         "evidence",
-        Remedy.harmless(
-            Way.REPLICATE, new Step.Run(new HealWorkflow.Input(volume, archive, null))));
+        Remedy.lossless(
+            RemedyKind.REPLICATE,
+            new RemedyStep.StartWorkflow(new HealWorkflow.Input(volume, archive, null))));
   }
 
-  private static ProtectionRecord volumeOn(String... archives) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord volumeOn(String... archives) {
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(VolumeKind.PLAIN)

@@ -6,17 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.authority.Signer;
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.model.BackstayException;
 import io.backstay.model.OpenRun;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.BackstayWorker;
-import io.backstay.worker.Runs;
-import io.backstay.worker.Started;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.StartResult;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
 import io.backstay.worker.WorkerSettings;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -40,14 +40,15 @@ class LostRunIT {
   private final QuickTime time = new QuickTime();
   private final MemoryServers servers = new MemoryServers(time);
   private TestServer.PortBoundTestServer temporal;
-  private TemporalAccess access;
+  private TemporalClientConfig access;
   private Emptied connection;
-  private Started lost;
+  private StartResult lost;
 
   /** A connection whose Temporal does not know the run. */
-  private record Emptied(Servers servers, Runs runs, Time time) implements Connection {
+  private record Emptied(ServerRpc servers, TemporalRunClient runs, Env env)
+      implements ClientConnection {
     @Override
-    public String group() {
+    public String groupId() {
       return "g";
     }
 
@@ -66,13 +67,14 @@ class LostRunIT {
   void aRunIsStartedAndLost() throws Exception {
     int port = freePort();
     temporal = TestServer.createPortBoundServer(port);
-    access = TemporalAccess.open("127.0.0.1:" + port);
+    access = TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
     servers.protect("vol0", 1);
-    try (Runs first = Runs.connect(access, "first", "g", Time.system())) {
+    try (TemporalRunClient first = TemporalRunClient.connect(access, "first", "g", Env.system())) {
       lost = first.start(INPUT);
-      first.keep(lost.run(), servers);
+      first.recordInCatalog(lost.run(), servers);
     }
-    connection = new Emptied(servers, Runs.connect(access, EMPTY, "g", Time.system()), time);
+    connection =
+        new Emptied(servers, TemporalRunClient.connect(access, EMPTY, "g", Env.system()), time);
   }
 
   private static int freePort() throws IOException {
@@ -95,7 +97,11 @@ class LostRunIT {
   void aWaitingCommandFollowsTheRestartedRun() throws Exception {
     var settings =
         new WorkerSettings(
-            access, EMPTY, "g", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER);
+            access,
+            EMPTY,
+            "g",
+            TemporalRunClient.TASK_QUEUE,
+            WorkerSettings.TemporalKind.TEST_SERVER);
     try (var _ =
         BackstayWorker.start(settings, servers, List::of, new SimpleMeterRegistry(), time)) {
       assertThat(waiting().await().runId()).isNotEqualTo(lost.run().runId());
@@ -113,10 +119,10 @@ class LostRunIT {
 
   @Test
   void aRunThatTheCatalogDoesNotListEitherIsOver() throws Exception {
-    servers.tell(Servers.CATALOG, new Command.ForgetRun(lost.run().runId()));
+    servers.send(ServerRpc.CATALOG, new Command.RemoveRun(lost.run().runId()));
 
     assertThatThrownBy(waiting()::await).hasMessageContaining("its outcome is unknown");
     assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}))
-        .isInstanceOf(RefusedException.class);
+        .isInstanceOf(BackstayException.class);
   }
 }

@@ -3,16 +3,16 @@ package io.backstay.client.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.backstay.activity.RefusalFailure;
-import io.backstay.activity.ServerCalls;
-import io.backstay.client.connection.WaitingFor;
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.client.connection.RunWaitReason;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Waiting;
-import io.backstay.seam.Time;
+import io.backstay.model.WaitReason;
+import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.RunDescription;
 import io.backstay.workflow.core.RunStatus;
@@ -29,10 +29,11 @@ class WaitingForTest {
 
   @Test
   void anUnreachableServerIsNamedWithTimeAndCause() {
-    assertThat(WaitingFor.of(new Waiting(Optional.of("a0"), SINCE, "connection refused")).text())
+    assertThat(
+            RunWaitReason.of(new WaitReason(Optional.of("a0"), SINCE, "connection refused")).text())
         .isEqualTo("a0 since 2026-11-21T02:13:07Z: connection refused");
     assertThat(
-            WaitingFor.answerOf(
+            RunWaitReason.unreachable(
                     "a0",
                     new UnreachableException(
                         "a0", "no route", new IOException("cannot connect to h:1")))
@@ -42,11 +43,13 @@ class WaitingForTest {
 
   @Test
   void anyOtherCauseIsShownOnOneLine() {
-    assertThat(WaitingFor.of(new Waiting(Optional.empty(), SINCE, "no space\n  at a0")).text())
+    assertThat(
+            RunWaitReason.of(new WaitReason(Optional.empty(), SINCE, "no space\n  at a0")).text())
         .isEqualTo("the server since 2026-11-21T02:13:07Z: no space at a0");
     assertThat(
-            WaitingFor.of(
-                    new RunDescription.Waiting("Reserve", 2, SINCE, "no answer", Optional.empty()))
+            RunWaitReason.of(
+                    new RunDescription.RetryingActivity(
+                        "Reserve", 2, SINCE, "no answer", Optional.empty()))
                 .text())
         .isEqualTo("Reserve since 2026-11-21T02:13:07Z: no answer (attempt 2)");
   }
@@ -55,29 +58,29 @@ class WaitingForTest {
   void aPlanThatWaitsForAFrozenArchiveNamesIt() {
     ApplicationFailure failure = failureOfFrozen("a0");
     var planning =
-        new RunDescription.Waiting(
+        new RunDescription.RetryingActivity(
             "PlanRestore",
             2,
             SINCE,
             failure.getOriginalMessage(),
-            RefusalFailure.unanswered(failure));
+            ApplicationFailures.unreachableServer(failure));
     var status =
         new RunStatus(
             OperationKind.RESTORE, "vol0", "planning", null, null, null, null, null, null, null);
 
-    assertThat(RunFollower.trouble(Optional.of(status), List.of(planning)))
-        .map(WaitingFor::text)
+    assertThat(RunFollower.waitReason(Optional.of(status), List.of(planning)))
+        .map(RunWaitReason::text)
         .hasValue("a0 since 2026-11-21T02:13:07Z: it does not answer (attempt 2)");
-    assertThat(RunFollower.trouble(Optional.of(status), List.of())).isEmpty();
-    assertThat(RunFollower.trouble(Optional.empty(), List.of()))
-        .map(WaitingFor::text)
+    assertThat(RunFollower.waitReason(Optional.of(status), List.of())).isEmpty();
+    assertThat(RunFollower.waitReason(Optional.empty(), List.of()))
+        .map(RunWaitReason::text)
         .hasValue("a worker");
   }
 
   /** The failure of an activity that was interrupted while it waited for this server. */
   private static ApplicationFailure failureOfFrozen(String server) {
-    Servers frozen =
-        new Servers() {
+    ServerRpc frozen =
+        new ServerRpc() {
           @Override
           public Reply call(String asked, Command command) throws InterruptedException {
             throw new InterruptedException();
@@ -91,7 +94,9 @@ class WaitingForTest {
     ApplicationFailure failure =
         catchThrowableOfType(
             ApplicationFailure.class,
-            () -> new ServerCalls(frozen, Time.system()).asked(server, new Command.ListVolumes()));
+            () ->
+                new ActivityRpcClient(frozen, Env.system())
+                    .callRaw(server, new Command.ListVolumes()));
     assertThat(Thread.interrupted()).isTrue();
     return failure;
   }

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Revocations;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.GroupHistory;
+import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,8 +31,8 @@ class ServerSetTest {
   /** Concurrent changes between the read and the write. */
   private final List<Runnable> others = new ArrayList<>();
 
-  private final Servers catalog =
-      new Servers() {
+  private final ServerRpc catalog =
+      new ServerRpc() {
         @Override
         public Reply call(String server, Command command) {
           return switch (command) {
@@ -42,7 +42,7 @@ class ServerSetTest {
               yield new Reply.Written(version);
             }
             case Command.WriteServer _ ->
-                new Reply.Refused(Refusal.of(RefusalCode.VERSION_CONFLICT, "changed by others"));
+                new Reply.Refused(ErrorInfo.of(ErrorCode.VERSION_CONFLICT, "changed by others"));
             default -> throw new AssertionError(command);
           };
         }
@@ -56,7 +56,7 @@ class ServerSetTest {
   private Reply read() {
     var records =
         new Reply.CatalogRecords(
-            new CatalogMark(new History("0000000a", List.of()), version),
+            new CatalogVersion(new GroupHistory("0000000a", List.of()), version),
             "g",
             List.of(stored),
             Map.of("a0", version),
@@ -64,7 +64,7 @@ class ServerSetTest {
             List.of(),
             List.of(),
             List.of(),
-            Revocations.NONE);
+            RevocationList.NONE);
     if (!others.isEmpty()) others.removeFirst().run();
     return records;
   }
@@ -75,14 +75,14 @@ class ServerSetTest {
     written++;
   }
 
-  private ServerClient.Changed change(Map<String, String> given, String... removed)
+  private ServerClient.LabelChange change(Map<String, String> given, String... removed)
       throws Exception {
-    return ServerClient.change(catalog, "a0", given, List.of(removed));
+    return ServerClient.compareAndSetLabels(catalog, "a0", given, List.of(removed));
   }
 
   @Test
   void labelsAreAddedChangedAndRemoved() throws Exception {
-    ServerClient.Changed changed = change(Map.of("datacenter", "tokyo", "rack", "r2"));
+    ServerClient.LabelChange changed = change(Map.of("datacenter", "tokyo", "rack", "r2"));
     assertThat(changed.labels()).isEqualTo(Map.of("datacenter", "tokyo", "rack", "r2"));
     assertThat(changed.before()).isEqualTo(Map.of("rack", "r1"));
     assertThat(stored.labels()).isEqualTo(Map.of("datacenter", "tokyo", "rack", "r2"));
@@ -101,8 +101,8 @@ class ServerSetTest {
   void anUpdateGivesUpAfterRepeatedConflicts() {
     for (int i = 0; i < 100; i++) others.add(() -> version++);
     assertThatThrownBy(() -> change(Map.of("rack", "r2")))
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.VERSION_CONFLICT));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().code()).isEqualTo(ErrorCode.VERSION_CONFLICT));
     assertThat(written).isZero();
   }
 

@@ -4,17 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.backstay.client.status.CatalogStatus.Node;
-import io.backstay.client.status.CatalogStatus.Part;
-import io.backstay.client.status.CatalogStatus.State;
+import io.backstay.client.status.CatalogStatus.NodeState;
+import io.backstay.client.status.CatalogStatus.RaftRole;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -33,21 +33,21 @@ class CatalogStatusTest {
 
   /** The answer of a healthy node whose leader is c0, until a test changes it. */
   private static final class Answer {
-    NodeFacts.State state = NodeFacts.State.FOLLOWER;
+    NodeInfo.State state = NodeInfo.State.FOLLOWER;
     String idSuffix = "@1";
     Optional<String> leader = Optional.of("c0");
     List<String> voters = List.of("c0@1", "c1@1", "c2@1");
     long term = 3;
     long index = COMMITTED;
-    List<NodeFacts.Seen> peers = List.of();
+    List<NodeInfo.PeerState> peers = List.of();
     Instant clock = NOW;
     String stateHash = "same";
     boolean notifies = true;
     int operators = 2;
 
-    NodeFacts of(String name) {
-      var mark = new CatalogMark(new History("0000000a", List.of()), index);
-      return new NodeFacts(
+    NodeInfo of(String name) {
+      var mark = new CatalogVersion(new GroupHistory("0000000a", List.of()), index);
+      return new NodeInfo(
           name,
           state,
           Optional.of(name + idSuffix),
@@ -64,7 +64,7 @@ class CatalogStatusTest {
           clock,
           Optional.empty(),
           Optional.of(
-              new NodeFacts.Details(
+              new NodeInfo.Details(
                   term,
                   Optional.of(mark),
                   stateHash,
@@ -83,7 +83,7 @@ class CatalogStatusTest {
   private final Set<String> spares = new TreeSet<>();
 
   CatalogStatusTest() {
-    c0.state = NodeFacts.State.LEADER;
+    c0.state = NodeInfo.State.LEADER;
     Stream.of(0, 1, 2).forEach(this::addNode);
   }
 
@@ -103,14 +103,14 @@ class CatalogStatusTest {
         Optional.empty());
   }
 
-  private Map<String, NodeFacts> facts() {
-    Map<String, NodeFacts> facts = new TreeMap<>();
-    answers.forEach((name, answer) -> facts.put(name, answer.of(name)));
-    return facts;
+  private Map<String, NodeInfo> info() {
+    Map<String, NodeInfo> info = new TreeMap<>();
+    answers.forEach((name, answer) -> info.put(name, answer.of(name)));
+    return info;
   }
 
   private CatalogStatus status() {
-    return CatalogStatus.of(group(), facts());
+    return CatalogStatus.of(group(), info());
   }
 
   private List<Problem> problems() {
@@ -120,7 +120,7 @@ class CatalogStatusTest {
             "g",
             "/group",
             NOW,
-            new StatusReport.Process(Optional.empty(), up),
+            new StatusReport.ProcessStatus(Optional.empty(), up),
             List.of(),
             new StatusReport.Temporal(
                 "h0:2", "", Optional.empty(), true, "g", up, Optional.empty(), Optional.empty()),
@@ -134,12 +134,12 @@ class CatalogStatusTest {
             List.of(),
             Optional.empty(),
             List.of());
-    return new NodeProblems(group(), status(), facts(), report).all();
+    return new CatalogNodeDiagnoser(group(), status(), info(), report).diagnose();
   }
 
   private void assertOnlyProblem(Kind kind, String words) {
     assertThat(problems()).extracting(Problem::kind).containsExactly(kind);
-    assertThat(problems().getFirst().line()).contains(words);
+    assertThat(problems().getFirst().summary()).contains(words);
   }
 
   @Test
@@ -156,7 +156,12 @@ class CatalogStatusTest {
     Stream.of(3, 4).forEach(this::addNode);
     assertThat(status().nodes())
         .extracting(Node::role)
-        .containsExactly(Part.LEADER, Part.FOLLOWER, Part.FOLLOWER, Part.STANDBY, Part.SPARE);
+        .containsExactly(
+            RaftRole.LEADER,
+            RaftRole.FOLLOWER,
+            RaftRole.FOLLOWER,
+            RaftRole.STANDBY,
+            RaftRole.SPARE);
   }
 
   /**
@@ -178,7 +183,7 @@ class CatalogStatusTest {
 
   @Test
   void ofTwoLeadersTheOneWithTheHigherTermCounts() {
-    c1.state = NodeFacts.State.LEADER;
+    c1.state = NodeInfo.State.LEADER;
     c1.term++;
     assertThat(status().leader()).contains("c1");
     assertThat(status().term()).isEqualTo(c1.term);
@@ -188,17 +193,17 @@ class CatalogStatusTest {
   void aSilentNodeIsDownSinceItLastAnsweredTheLeader() {
     Instant last = NOW.minusSeconds(90);
     answers.remove("c2");
-    c0.peers = List.of(new NodeFacts.Seen("c2", Optional.of(last), Optional.empty()));
+    c0.peers = List.of(new NodeInfo.PeerState("c2", Optional.of(last), Optional.empty()));
     assertThat(status().nodes())
         .extracting(Node::name, Node::state, Node::since)
-        .contains(tuple("c2", State.DOWN, Optional.of(last)));
+        .contains(tuple("c2", NodeState.DOWN, Optional.of(last)));
     assertThat(status().isHealthy()).isFalse();
   }
 
   @Test
   void aNodeWhoseNewIdTheLeaderDoesNotListIsEmpty() {
     c2.idSuffix = "@2";
-    assertThat(status().nodes().getLast().state()).isEqualTo(State.EMPTY);
+    assertThat(status().nodes().getLast().state()).isEqualTo(NodeState.EMPTY);
   }
 
   @Test
@@ -212,8 +217,8 @@ class CatalogStatusTest {
     assertOnlyProblem(Kind.NODE_BEHIND, "c2 lacks committed changes");
   }
 
-  private static List<NodeFacts.Seen> behindSince(Instant since) {
-    return List.of(new NodeFacts.Seen("c2", Optional.of(NOW), Optional.of(since)));
+  private static List<NodeInfo.PeerState> behindSince(Instant since) {
+    return List.of(new NodeInfo.PeerState("c2", Optional.of(NOW), Optional.of(since)));
   }
 
   @Test
@@ -222,7 +227,7 @@ class CatalogStatusTest {
     c1.leader = Optional.empty();
     assertThat(status().nodes())
         .extracting(Node::state)
-        .containsExactly(State.DOWN, State.ELECTING, State.DOWN);
+        .containsExactly(NodeState.DOWN, NodeState.ELECTING, NodeState.DOWN);
     assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "those on h0, h2 are unavailable");
   }
 

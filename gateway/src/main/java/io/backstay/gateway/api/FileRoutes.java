@@ -1,14 +1,14 @@
 package io.backstay.gateway.api;
 
 import io.backstay.client.file.FileClient;
-import io.backstay.client.point.FoundPoint;
+import io.backstay.client.point.LocatedPoint;
 import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
-import io.backstay.gateway.http.Call;
+import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.Access;
-import io.backstay.model.RefusedException;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.model.BackstayException;
+import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -24,23 +24,23 @@ final class FileRoutes {
 
   static final List<Route> ALL =
       List.of(
-          inPoint(
+          pointRoute(
                   Route.get(
                       "/volumes/{volume}/files",
                       Access.FILES,
                       "The entries of a directory in a point",
                       "api-files",
                       FileRoutes::list))
-              .optional("path", "a directory or file; default: the root directory"),
-          inPoint(
+              .withOptional("path", "a directory or file; default: the root directory"),
+          pointRoute(
                   Route.get(
                       "/volumes/{volume}/versions",
                       Access.FILES,
                       "A file in a few earlier points, newest first",
                       "api-versions",
                       FileRoutes::versions))
-              .required("path", "a file or directory"),
-          inPoint(
+              .withRequired("path", "a file or directory"),
+          pointRoute(
                   Route.of(
                       "POST",
                       "/volumes/{volume}/download",
@@ -48,15 +48,15 @@ final class FileRoutes {
                       "A file, a directory as a ZIP file, or the whole point as a raw image",
                       Route.DOWNLOAD,
                       FileRoutes::download))
-              .optional("path", "a file or directory; default: the whole point"));
+              .withOptional("path", "a file or directory; default: the whole point"));
 
   private FileRoutes() {}
 
-  private static Route inPoint(Route route) {
+  private static Route pointRoute(Route route) {
     return route
-        .optional("gid", "the point; default: the newest")
-        .optional("archive", "default: the archive that a restore would use")
-        .optional(
+        .withOptional("gid", "the point; default: the newest")
+        .withOptional("archive", "default: the archive that a restore would use")
+        .withOptional(
             "partition",
             "a name from the list of partitions; default: the one that contains the path");
   }
@@ -68,7 +68,7 @@ final class FileRoutes {
    * @param entries directories first, then by name
    * @param more whether the directory has more entries than these
    */
-  record Listed(
+  record Listing(
       long gid,
       String archive,
       Instant time,
@@ -110,14 +110,15 @@ final class FileRoutes {
    * @param entry null if the point does not have the path, or cannot be read
    * @param problem why the point cannot be read
    */
-  record Earlier(long gid, Instant time, Optional<Entry> entry, Optional<String> problem) {}
+  record FileVersion(long gid, Instant time, Optional<Entry> entry, Optional<String> problem) {}
 
-  private static void list(Call call) throws RefusedException, IOException, InterruptedException {
-    String path = "/" + GuestPaths.normal(call.text("path").orElse("/"));
-    FoundPoint point = point(call);
+  private static void list(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    String path = "/" + GuestPaths.normalize(call.textParameter("path").orElse("/"));
+    LocatedPoint point = point(call);
     FileClient.Listing found = files(call).list(point, partition(call), path, ENTRIES_MAX);
-    call.json(
-        new Listed(
+    call.sendJson(
+        new Listing(
             point.gid(),
             point.archive(),
             point.chosen().point().time(),
@@ -130,34 +131,39 @@ final class FileRoutes {
             found.more()));
   }
 
-  private static void versions(Call call)
-      throws RefusedException, IOException, InterruptedException {
-    call.json(
-        files(call).versions(point(call), partition(call), call.text("path").orElseThrow()).stream()
+  private static void versions(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    call.sendJson(
+        files(call)
+            .versions(point(call), partition(call), call.textParameter("path").orElseThrow())
+            .stream()
             .map(one ->
-                new Earlier(one.gid(), one.time(), one.entry().map(Entry::of), one.problem()))
+                new FileVersion(one.gid(), one.time(), one.entry().map(Entry::of), one.problem()))
             .toList());
   }
 
-  private static void download(Call call)
-      throws RefusedException, IOException, InterruptedException {
-    Optional<String> path = call.text("path").filter(text -> !text.isEmpty());
+  private static void download(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<String> path = call.textParameter("path").filter(text -> !text.isEmpty());
     if (path.isPresent())
-      files(call).download(point(call), partition(call), path.get(), call::download);
-    else files(call).download(point(call), call::download);
+      files(call).download(point(call), partition(call), path.get(), call::openDownload);
+    else files(call).download(point(call), call::openDownload);
   }
 
-  private static FileClient files(Call call) {
-    return call.client().files().with(call.holder().signed());
+  private static FileClient files(ApiCall call) {
+    return call.client().files().withToken(call.verifiedToken().signed());
   }
 
-  private static FoundPoint point(Call call)
-      throws RefusedException, IOException, InterruptedException {
-    WhichPoint which = new WhichPoint(call.number("gid").orElse(null), null, null, null);
-    return call.client().points().find(call.volume(), which, call.text("archive").orElse(null));
+  private static LocatedPoint point(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    PointSelector selector =
+        new PointSelector(call.longParameter("gid").orElse(null), null, null, null);
+    return call.client()
+        .points()
+        .find(call.volume(), selector, call.textParameter("archive").orElse(null));
   }
 
-  private static Optional<String> partition(Call call) {
-    return call.text("partition").filter(name -> !name.isEmpty());
+  private static Optional<String> partition(ApiCall call) {
+    return call.textParameter("partition").filter(name -> !name.isEmpty());
   }
 }

@@ -1,14 +1,14 @@
 package io.backstay.gateway.api;
 
-import io.backstay.client.point.ArchivePoints;
+import io.backstay.client.point.PointBrowser;
 import io.backstay.client.point.PointClient;
-import io.backstay.gateway.http.Call;
+import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.Access;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Timeline;
 import io.backstay.wire.Command.ListPoints;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -27,89 +27,98 @@ final class PointRoutes {
                   "A summary of the restore points in a span of time, with gaps, locks, proofs and labels",
                   "api-timeline",
                   PointRoutes::timeline)
-              .optional(
+              .withOptional(
                   "from",
                   "start of the span, such as 2027-01-12T09:41:24Z; by default the oldest point")
-              .optional("to", "end of the span, exclusive; by default now")
-              .optional("steps", "the maximum number of steps, up to " + Timeline.STEPS_MAX)
-              .optional("archive", ARCHIVE),
+              .withOptional("to", "end of the span, exclusive; by default now")
+              .withOptional("steps", "the maximum number of steps, up to " + Timeline.STEPS_MAX)
+              .withOptional("archive", ARCHIVE),
           Route.get(
                   "/volumes/{volume}/points",
                   Access.SEE,
                   "The same as 'backstay point list', one page at a time",
                   "point-list",
                   PointRoutes::list)
-              .optional("before", "a gid: return the points just before it; by default the newest")
-              .optional("after", "a gid: return the points just after it; -1 for the oldest")
-              .optional(
+              .withOptional(
+                  "before", "a gid: return the points just before it; by default the newest")
+              .withOptional("after", "a gid: return the points just after it; -1 for the oldest")
+              .withOptional(
                   "limit",
                   "the number of points, up to %d; by default %d"
                       .formatted(ListPoints.POINTS_MAX, POINTS_DEFAULT))
-              .optional("archive", ARCHIVE),
+              .withOptional("archive", ARCHIVE),
           Route.get(
                   "/volumes/{volume}/point",
                   Access.SEE,
                   "The point that a restore would use, and its neighbours; by default the newest",
                   "api-point",
                   PointRoutes::point)
-              .optional("at", "a time, as for --at")
-              .optional("maxGap", "how much older than 'at' the point may be, as for --max-gap")
-              .optional("gid", "a gid, as for --gid")
-              .optional("label", "a label, as for --label")
-              .optional(
+              .withOptional("at", "a time, as for --at")
+              .withOptional("maxGap", "how much older than 'at' the point may be, as for --max-gap")
+              .withOptional("gid", "a gid, as for --gid")
+              .withOptional("label", "a label, as for --label")
+              .withOptional(
                   "archive", "the archive to ask; by default the one that a restore would use"),
           Route.get(
                   "/history",
                   Access.SEE,
                   "An outline of each volume's last 48 hours; up to a minute old",
                   "api-history",
-                  call -> call.json(call.surveys().history().only(call.pass()::covers)))
-              .filteringVolumes());
+                  call ->
+                      call.sendJson(
+                          call.surveyPoller().history().filter(call.accessToken()::coversVolume)))
+              .withVolumeFilter());
 
   private PointRoutes() {}
 
-  private static void timeline(Call call)
-      throws RefusedException, IOException, InterruptedException {
+  private static void timeline(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
     int steps = count(call, "steps", Timeline.STEPS_MAX).orElse(Timeline.STEPS_MAX);
-    call.json(
+    call.sendJson(
         points(call)
             .timeline(
-                call.volume(), call.instant("from"), call.instant("to"), steps, archive(call)));
+                call.volume(),
+                call.instantParameter("from"),
+                call.instantParameter("to"),
+                steps,
+                archive(call)));
   }
 
-  private static void list(Call call) throws RefusedException, IOException, InterruptedException {
+  private static void list(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
     int limit = count(call, "limit", ListPoints.POINTS_MAX).orElse(POINTS_DEFAULT);
-    long before = call.number("before").orElse(Long.MAX_VALUE);
-    Optional<Long> after = call.number("after");
-    ArchivePoints archive = points(call).reachable(call.volume(), archive(call));
-    call.json(
+    long before = call.longParameter("before").orElse(Long.MAX_VALUE);
+    Optional<Long> after = call.longParameter("after");
+    PointBrowser archive = points(call).browseReachable(call.volume(), archive(call));
+    call.sendJson(
         after.isEmpty()
-            ? archive.before(before, limit)
-            : archive.after(after.get(), limit).stream()
+            ? archive.listBefore(before, limit)
+            : archive.listAfter(after.get(), limit).stream()
                 .filter(point -> point.gid() < before)
                 .toList());
   }
 
-  private static void point(Call call) throws RefusedException, IOException, InterruptedException {
-    WhichPoint which =
-        new WhichPoint(
-            call.number("gid").orElse(null),
-            call.instant("at").orElse(null),
-            call.text("label").orElse(null),
-            call.text("maxGap").orElse(null));
-    call.json(points(call).findInContext(call.volume(), which, archive(call)));
+  private static void point(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    PointSelector selector =
+        new PointSelector(
+            call.longParameter("gid").orElse(null),
+            call.instantParameter("at").orElse(null),
+            call.textParameter("label").orElse(null),
+            call.textParameter("maxGap").orElse(null));
+    call.sendJson(points(call).findWithNeighbours(call.volume(), selector, archive(call)));
   }
 
-  private static PointClient points(Call call) {
-    return new PointClient(call.surveys().responsiveServers(), call.time());
+  private static PointClient points(ApiCall call) {
+    return new PointClient(call.surveyPoller().failFastRpc(), call.env());
   }
 
-  private static String archive(Call call) {
-    return call.text("archive").orElse(null);
+  private static String archive(ApiCall call) {
+    return call.textParameter("archive").orElse(null);
   }
 
-  private static Optional<Integer> count(Call call, String name, int max) {
-    Optional<Long> count = call.number(name);
+  private static Optional<Integer> count(ApiCall call, String name, int max) {
+    Optional<Long> count = call.longParameter(name);
     if (count.filter(one -> one < 1 || one > max).isPresent())
       throw new IllegalArgumentException(
           "the parameter '%s' must be between 1 and %d".formatted(name, max));

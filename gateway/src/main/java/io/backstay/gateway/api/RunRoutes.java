@@ -1,14 +1,14 @@
 package io.backstay.gateway.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.client.connection.Partial;
-import io.backstay.client.console.ShownRun;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.console.RunView;
 import io.backstay.client.console.WorkerClient;
-import io.backstay.gateway.http.Call;
+import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.Access;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.RunAction;
 import io.backstay.wire.Command;
 import java.io.IOException;
@@ -28,26 +28,26 @@ public final class RunRoutes {
                   "The same as 'backstay run list'",
                   "run-list",
                   RunRoutes::list)
-              .optional("volume", "only the runs of this volume")
-              .optional("open", "true for only the runs in progress")
-              .optional("limit", "maximum number of runs, up to 1000; default: 100")
-              .filteringVolumes(),
+              .withOptional("volume", "only the runs of this volume")
+              .withOptional("open", "true for only the runs in progress")
+              .withOptional("limit", "maximum number of runs, up to 1000; default: 100")
+              .withVolumeFilter(),
           Route.get(
                   "/run",
                   Access.SEE,
                   "Like 'backstay run show', with speed and remaining time",
                   "api-run",
                   RunRoutes::show)
-              .required("id", "the workflow id")
-              .optional("runId", "default: the latest run with this workflow id")
-              .filteringVolumes(),
+              .withRequired("id", "the workflow id")
+              .withOptional("runId", "default: the latest run with this workflow id")
+              .withVolumeFilter(),
           Route.get(
                   "/schedules",
                   Access.SEE,
                   "The same as 'backstay schedule list'",
                   "schedule-list",
                   RunRoutes::schedules)
-              .filteringVolumes(),
+              .withVolumeFilter(),
           Route.of(
                   "POST",
                   "/volumes/{volume}/runs",
@@ -64,26 +64,29 @@ public final class RunRoutes {
    *     pass for all its volumes
    * @param gid the point to verify or restore; default: the newest
    */
-  public record Start(
+  public record StartRequest(
       RunAction action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
 
-  private static void list(Call call) throws RefusedException, IOException, InterruptedException {
-    String open = call.text("open").orElse("false");
+  private static void list(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    String open = call.textParameter("open").orElse("false");
     if (!List.of("true", "false").contains(open))
       throw new IllegalArgumentException("the parameter 'open' must be true or false");
-    int limit = Math.clamp(call.number("limit").orElse((long) LIMIT_DEFAULT), 0, Integer.MAX_VALUE);
-    var wanted = new Command.ListRuns(call.text("volume"), open.equals("true"), limit);
-    if (wanted.volume().isPresent()) call.pass().require(wanted.volume().get());
-    if (call.pass().coversAll()) {
-      call.partial(workers(call).list(wanted));
+    int limit =
+        Math.clamp(call.longParameter("limit").orElse((long) LIMIT_DEFAULT), 0, Integer.MAX_VALUE);
+    var wanted = new Command.ListRuns(call.textParameter("volume"), open.equals("true"), limit);
+    if (wanted.volume().isPresent()) call.accessToken().requireAccess(wanted.volume().get());
+    if (call.accessToken().coversAllVolumes()) {
+      call.sendPartial(workers(call).listRuns(wanted));
       return;
     }
-    VisibleRuns visible = visible(call);
+    RunAccessFilter visible = accessFilter(call);
     var all =
         workers(call)
-            .list(new Command.ListRuns(wanted.volume(), wanted.open(), Command.ListRuns.LIMIT_MAX));
-    call.partial(
-        new Partial<>(
+            .listRuns(
+                new Command.ListRuns(wanted.volume(), wanted.open(), Command.ListRuns.LIMIT_MAX));
+    call.sendPartial(
+        new PartialResult<>(
             all.value().stream()
                 .filter(run -> visible.covers(run.type(), run.volume()))
                 .limit(limit)
@@ -91,56 +94,61 @@ public final class RunRoutes {
             all.missing()));
   }
 
-  private static void show(Call call) throws RefusedException, IOException, InterruptedException {
+  private static void show(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
     var wanted =
         new Command.ShowRun(
-            call.text("id").orElseThrow(), call.text("runId").filter(id -> !id.isEmpty()));
-    if (call.pass().coversAll()) {
-      call.json(workers(call).show(wanted));
+            call.textParameter("id").orElseThrow(),
+            call.textParameter("runId").filter(id -> !id.isEmpty()));
+    if (call.accessToken().coversAllVolumes()) {
+      call.sendJson(workers(call).describeRun(wanted));
       return;
     }
-    VisibleRuns visible = visible(call);
+    RunAccessFilter visible = accessFilter(call);
     try {
-      ShownRun shown = workers(call).show(wanted);
+      RunView shown = workers(call).describeRun(wanted);
       if (visible.covers(shown.run().workflowType(), shown.run().volume())) {
-        call.json(visible.limited(shown));
+        call.sendJson(visible.restrict(shown));
         return;
       }
-    } catch (RefusedException e) {
-      if (e.refusal().code() != RefusalCode.NOT_FOUND) throw e;
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.NOT_FOUND) throw e;
     }
     // The same answer whether or not the run exists.
-    throw new RefusedException(
-        RefusalCode.NOT_FOUND, "there is no such run for the volumes of this pass");
+    throw new BackstayException(
+        ErrorCode.NOT_FOUND, "there is no such run for the volumes of this pass");
   }
 
-  private static void schedules(Call call)
-      throws RefusedException, IOException, InterruptedException {
+  private static void schedules(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
     var all = workers(call).schedules();
-    if (call.pass().coversAll()) {
-      call.partial(all);
+    if (call.accessToken().coversAllVolumes()) {
+      call.sendPartial(all);
       return;
     }
-    VisibleRuns visible = visible(call);
-    call.partial(
-        new Partial<>(
-            all.value().stream().flatMap(one -> visible.limited(one).stream()).toList(),
+    RunAccessFilter visible = accessFilter(call);
+    call.sendPartial(
+        new PartialResult<>(
+            all.value().stream().flatMap(one -> visible.restrict(one).stream()).toList(),
             all.missing()));
   }
 
-  private static void start(Call call) throws RefusedException, IOException, InterruptedException {
-    Start start = call.body(Start.class);
+  private static void start(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    StartRequest start = call.readBody(StartRequest.class);
     var request =
-        new Command.StartRun(call.holder().signed(), call.volume(), start.action(), start.gid());
-    call.json(HttpStatus.ACCEPTED_202, workers(call).start(request));
+        new Command.StartRun(
+            call.verifiedToken().signed(), call.volume(), start.action(), start.gid());
+    call.sendJson(HttpStatus.ACCEPTED_202, workers(call).startRun(request));
   }
 
-  private static WorkerClient workers(Call call) {
+  private static WorkerClient workers(ApiCall call) {
     return new WorkerClient(call.client().connection());
   }
 
-  private static VisibleRuns visible(Call call) throws IOException, InterruptedException {
-    return new VisibleRuns(
-        call.pass(), call.client().connection().servers().catalog().volumes().keySet());
+  private static RunAccessFilter accessFilter(ApiCall call)
+      throws IOException, InterruptedException {
+    return new RunAccessFilter(
+        call.accessToken(), call.client().connection().servers().catalog().volumes().keySet());
   }
 }

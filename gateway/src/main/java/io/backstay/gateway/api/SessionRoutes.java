@@ -1,11 +1,11 @@
 package io.backstay.gateway.api;
 
-import io.backstay.client.console.PassText;
-import io.backstay.gateway.http.Call;
+import io.backstay.client.console.TokenCodec;
+import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.Access;
-import io.backstay.model.Pass;
-import io.backstay.model.RefusedException;
+import io.backstay.model.AccessToken;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -18,51 +18,55 @@ public final class SessionRoutes {
           Route.of(
                   "POST",
                   "/session",
-                  Access.NOTHING,
+                  Access.ANONYMOUS,
                   "Exchange the link from 'backstay console' for a token",
                   "api-session",
                   SessionRoutes::signIn)
               .withBody("api-sign-in"),
           Route.get(
                   "/session",
-                  Access.ANY_PASS,
+                  Access.ANY_TOKEN,
                   "Describe the caller's pass",
                   "api-session",
-                  call -> call.json(session(call, call.pass(), Optional.empty())))
-              .filteringVolumes(),
+                  call -> call.sendJson(session(call, call.accessToken(), Optional.empty())))
+              .withVolumeFilter(),
           Route.of(
                   "DELETE",
                   "/session",
-                  Access.ANY_PASS,
+                  Access.ANY_TOKEN,
                   "Sign out, which revokes the caller's pass",
                   "",
                   SessionRoutes::signOut)
-              .filteringVolumes());
+              .withVolumeFilter());
 
   private SessionRoutes() {}
 
   /**
    * @param link the part of the link after the "#"
    */
-  public record SignIn(String link) {}
+  public record SignInRequest(String link) {}
 
   /**
    * @param token present only after signing in
    * @param now the gateway's time
    */
-  public record Session(Optional<String> token, String group, Pass pass, Instant now) {}
+  public record SessionInfo(
+      Optional<String> token, String group, AccessToken claims, Instant now) {}
 
-  private static void signIn(Call call) throws RefusedException, IOException, InterruptedException {
-    PassText.Token token = call.passes().exchange(call.body(SignIn.class).link());
-    call.json(session(call, call.passes().verify(token).pass(), Optional.of(token.text())));
+  private static void signIn(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    TokenCodec.BearerToken token =
+        call.authenticator().redeemLink(call.readBody(SignInRequest.class).link());
+    call.sendJson(
+        session(call, call.authenticator().verify(token).claims(), Optional.of(token.encode())));
   }
 
-  private static Session session(Call call, Pass pass, Optional<String> token) {
-    return new Session(token, call.client().connection().group(), pass, call.time().now());
+  private static SessionInfo session(ApiCall call, AccessToken claims, Optional<String> token) {
+    return new SessionInfo(token, call.client().connection().groupId(), claims, call.env().now());
   }
 
-  private static void signOut(Call call) throws InterruptedException {
-    call.passes().signOut(call.holder());
-    call.noContent();
+  private static void signOut(ApiCall call) throws InterruptedException {
+    call.authenticator().signOut(call.verifiedToken());
+    call.sendNoContent();
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.gateway.http;
 
+import io.backstay.model.AccessToken;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
-import io.backstay.model.Pass;
-import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -40,18 +40,18 @@ public record Route(
 
   /** What a caller must present. */
   public enum Access {
-    NOTHING,
-    ANY_PASS,
+    ANONYMOUS,
+    ANY_TOKEN,
     SEE,
     RUN,
     FILES;
 
-    public Optional<Pass.Right> right() {
+    public Optional<AccessToken.Right> right() {
       return switch (this) {
-        case NOTHING, ANY_PASS -> Optional.empty();
-        case SEE -> Optional.of(Pass.Right.SEE);
-        case RUN -> Optional.of(Pass.Right.RUN);
-        case FILES -> Optional.of(Pass.Right.FILES);
+        case ANONYMOUS, ANY_TOKEN -> Optional.empty();
+        case SEE -> Optional.of(AccessToken.Right.SEE);
+        case RUN -> Optional.of(AccessToken.Right.RUN);
+        case FILES -> Optional.of(AccessToken.Right.FILES);
       };
     }
   }
@@ -61,7 +61,7 @@ public record Route(
 
   /** Answers a call through one of its methods, or throws to send an error. */
   public interface Handler {
-    void handle(Call call) throws RefusedException, IOException, InterruptedException;
+    void handle(ApiCall call) throws BackstayException, IOException, InterruptedException;
   }
 
   public static Route of(
@@ -75,15 +75,15 @@ public record Route(
     return of("GET", path, access, summary, result, handler);
   }
 
-  public Route required(String name, String description) {
-    return with(new Parameter(name, true, description));
+  public Route withRequired(String name, String description) {
+    return withParameter(new Parameter(name, true, description));
   }
 
-  public Route optional(String name, String description) {
-    return with(new Parameter(name, false, description));
+  public Route withOptional(String name, String description) {
+    return withParameter(new Parameter(name, false, description));
   }
 
-  private Route with(Parameter parameter) {
+  private Route withParameter(Parameter parameter) {
     List<Parameter> all = Stream.concat(parameters.stream(), Stream.of(parameter)).toList();
     return new Route(method, path, access, summary, result, all, body, filtersVolumes, handler);
   }
@@ -104,7 +104,7 @@ public record Route(
   /**
    * Also accepts passes for only some volumes. The handler must reveal nothing about the others.
    */
-  public Route filteringVolumes() {
+  public Route withVolumeFilter() {
     return new Route(method, path, access, summary, result, parameters, body, true, handler);
   }
 
@@ -121,7 +121,7 @@ public record Route(
 
   Optional<String> volume(List<String> segments) {
     int at = segments(path).indexOf(VOLUME);
-    return at < 0 ? Optional.empty() : Optional.of(Names.require("volume", segments.get(at)));
+    return at < 0 ? Optional.empty() : Optional.of(Names.requireValid("volume", segments.get(at)));
   }
 
   static List<String> segments(String path) {

@@ -1,10 +1,10 @@
 package io.backstay.gateway.http;
 
-import io.backstay.client.connection.Failure;
-import io.backstay.client.console.PassText;
-import io.backstay.model.Pass;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.console.TokenCodec;
+import io.backstay.model.AccessToken;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -30,17 +30,17 @@ final class Router extends Handler.Abstract {
   private static final Logger LOG = LoggerFactory.getLogger(Router.class);
 
   private final List<Route> routes;
-  private final Call.Context context;
-  private final Origins origins;
-  private final Connections connections;
+  private final ApiCall.Context context;
+  private final OriginValidator origins;
+  private final HttpConnectionLimiter connections;
   private final MeterRegistry metrics;
-  private final StaticFiles files = new StaticFiles();
+  private final StaticFileHandler files = new StaticFileHandler();
 
   Router(
       List<Route> routes,
-      Call.Context context,
-      Origins origins,
-      Connections connections,
+      ApiCall.Context context,
+      OriginValidator origins,
+      HttpConnectionLimiter connections,
       MeterRegistry metrics) {
     this.routes = routes;
     this.context = context;
@@ -54,7 +54,7 @@ final class Router extends Handler.Abstract {
     Connection connection = request.getConnectionMetaData().getConnection();
     Optional<Throwable> broken = Optional.empty();
     try {
-      respond(request, new Answer(request, response));
+      respond(request, new ResponseWriter(request, response));
     } catch (IOException | RuntimeException e) {
       broken = Optional.of(e);
     } finally {
@@ -73,120 +73,125 @@ final class Router extends Handler.Abstract {
     return true;
   }
 
-  private void respond(Request request, Answer answer) throws IOException {
+  private void respond(Request request, ResponseWriter writer) throws IOException {
     try {
-      route(request, answer);
-    } catch (RefusedException | IOException | InterruptedException | RuntimeException e) {
-      Failure failure =
-          e instanceof Rejection rejection ? Failure.of(rejection.refusal()) : Failure.of(e, "");
+      route(request, writer);
+    } catch (BackstayException | IOException | InterruptedException | RuntimeException e) {
+      CommandError commandError =
+          e instanceof HttpStatusException statusException
+              ? CommandError.of(statusException.error())
+              : CommandError.of(e, "");
       int status =
-          e instanceof Rejection rejection
+          e instanceof HttpStatusException rejection
               ? rejection.status()
-              : status(RefusalCode.of(failure.code()));
+              : status(ErrorCode.of(commandError.code()));
       if (e instanceof RuntimeException && status == HttpStatus.INTERNAL_SERVER_ERROR_500)
         LOG.error("a request failed", e);
-      if (answer.hasBegun()) throw new IOException(failure.message(), e);
-      if (isFormOfConsole(request)) answer.returnToConsole(failure);
-      else answer.fail(status, failure);
+      if (writer.isCommitted()) throw new IOException(commandError.message(), e);
+      if (isConsoleForm(request)) writer.redirectWithError(commandError);
+      else writer.sendError(status, commandError);
     }
-    answer.finish();
+    writer.finish();
   }
 
   /** The console's only form starts a download. A browser would display an error as a page. */
-  private static boolean isFormOfConsole(Request request) {
+  private static boolean isConsoleForm(Request request) {
     return request.getMethod().equals("POST")
         && "navigate".equals(request.getHeaders().get("Sec-Fetch-Mode"))
         && "same-origin".equals(request.getHeaders().get("Sec-Fetch-Site"));
   }
 
-  private void route(Request request, Answer answer)
-      throws RefusedException, IOException, InterruptedException {
+  private void route(Request request, ResponseWriter writer)
+      throws BackstayException, IOException, InterruptedException {
     String path = Objects.requireNonNullElse(request.getHttpURI().getCanonicalPath(), "");
     boolean isRead = request.getMethod().equals("GET") || request.getMethod().equals("HEAD");
     if (isRead
         && path.equals("/health")
-        && !"true".equals(Requests.query(request).getValue("deep"))) {
+        && !"true".equals(RequestParser.parseQuery(request).getValue("deep"))) {
       // For load balancers: stays 200 while other servers fail, when the console is needed most.
-      answer.bytes("text/plain", "ok\n".getBytes(StandardCharsets.US_ASCII));
+      writer.sendBytes("text/plain", "ok\n".getBytes(StandardCharsets.US_ASCII));
       return;
     }
     origins.requireKnownHost(request);
     if (isRead && path.equals(Route.PREFIX + "/openapi.json"))
-      files.send("/openapi.json", request, answer);
-    else if (isRead && path.equals("/health")) call(Route.segments(path), request, answer);
+      files.send("/openapi.json", request, writer);
+    else if (isRead && path.equals("/health")) call(Route.segments(path), request, writer);
     else if (path.startsWith(Route.PREFIX + "/"))
-      call(Route.segments(path.substring(Route.PREFIX.length())), request, answer);
-    else if (isRead) files.send(path, request, answer);
+      call(Route.segments(path.substring(Route.PREFIX.length())), request, writer);
+    else if (isRead) files.send(path, request, writer);
     else
-      throw new Rejection(
-          HttpStatus.METHOD_NOT_ALLOWED_405, RefusalCode.BAD_INPUT, "pages can only be read", "");
+      throw new HttpStatusException(
+          HttpStatus.METHOD_NOT_ALLOWED_405, ErrorCode.BAD_INPUT, "pages can only be read", "");
   }
 
-  private void call(List<String> path, Request request, Answer answer)
-      throws RefusedException, IOException, InterruptedException {
-    origins.requireOwnPage(request);
+  private void call(List<String> path, Request request, ResponseWriter writer)
+      throws BackstayException, IOException, InterruptedException {
+    origins.requireSameOrigin(request);
     Route route = find(request.getMethod(), path);
-    Fields parameters = route.isDownload() ? Requests.form(request) : Requests.query(request);
-    Optional<Call.Caller> caller = Optional.empty();
-    if (route.access() != Route.Access.NOTHING) {
+    Fields parameters =
+        route.isDownload() ? RequestParser.parseForm(request) : RequestParser.parseQuery(request);
+    Optional<ApiCall.Caller> caller = Optional.empty();
+    if (route.access() != Route.Access.ANONYMOUS) {
       Optional<String> inForm =
-          Optional.ofNullable(parameters.getValue(Requests.TOKEN)).filter(_ -> route.isDownload());
-      caller = Optional.of(authenticate(Requests.bearer(request).or(() -> inForm)));
-      Pass pass = caller.get().holder().pass();
-      authorise(pass, route, route.volume(path));
-      connections.activate(request.getConnectionMetaData().getConnection(), pass);
+          Optional.ofNullable(parameters.getValue(RequestParser.TOKEN))
+              .filter(_ -> route.isDownload());
+      caller = Optional.of(authenticate(RequestParser.bearerToken(request).or(() -> inForm)));
+      AccessToken accessToken = caller.get().verified().claims();
+      authorise(accessToken, route, route.volume(path));
+      connections.activate(request.getConnectionMetaData().getConnection(), accessToken);
     }
-    Requests.check(parameters, route);
+    RequestParser.validateParameters(parameters, route);
     route
         .handler()
-        .handle(new Call(context, request, answer, parameters, route.volume(path), caller));
+        .handle(new ApiCall(context, request, writer, parameters, route.volume(path), caller));
   }
 
   private Route find(String method, List<String> path) {
     List<Route> matching = routes.stream().filter(route -> route.matches(path)).toList();
     String next = "see " + Route.PREFIX + "/openapi.json";
     if (matching.isEmpty())
-      throw new Rejection(
-          HttpStatus.NOT_FOUND_404, RefusalCode.NOT_FOUND, "the API has no such path", next);
+      throw new HttpStatusException(
+          HttpStatus.NOT_FOUND_404, ErrorCode.NOT_FOUND, "the API has no such path", next);
     return matching.stream()
         .filter(route -> route.method().equals(method))
         .findFirst()
         .orElseThrow(() ->
-            new Rejection(
+            new HttpStatusException(
                 HttpStatus.METHOD_NOT_ALLOWED_405,
-                RefusalCode.BAD_INPUT,
+                ErrorCode.BAD_INPUT,
                 "this path does not support the method",
                 next));
   }
 
-  private Call.Caller authenticate(Optional<String> text) throws RefusedException {
+  private ApiCall.Caller authenticate(Optional<String> text) throws BackstayException {
     if (text.isEmpty())
-      throw new Rejection(
+      throw new HttpStatusException(
           HttpStatus.UNAUTHORIZED_401,
-          RefusalCode.NOT_AUTHORISED,
+          ErrorCode.NOT_AUTHORISED,
           "the request has no token",
           "get one with 'backstay group token add', and send it in the header 'Authorization: Bearer TOKEN'");
     try {
-      PassText.Token token = PassText.Token.parse(text.get());
-      return new Call.Caller(token, context.passes().verify(token));
-    } catch (RefusedException e) {
-      if (e.refusal().code() != RefusalCode.NOT_AUTHORISED) throw e;
-      throw new Rejection(HttpStatus.UNAUTHORIZED_401, e.refusal());
+      TokenCodec.BearerToken token = TokenCodec.BearerToken.parse(text.get());
+      return new ApiCall.Caller(token, context.authenticator().verify(token));
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.NOT_AUTHORISED) throw e;
+      throw new HttpStatusException(HttpStatus.UNAUTHORIZED_401, e.error());
     }
   }
 
-  private void authorise(Pass pass, Route route, Optional<String> volume) throws RefusedException {
+  private void authorise(AccessToken accessToken, Route route, Optional<String> volume)
+      throws BackstayException {
     if (route.access().right().isPresent())
-      pass.require(route.access().right().get(), context.time().now());
-    if (volume.isPresent()) pass.require(volume.get());
-    else if (!route.filtersVolumes() && !pass.coversAll())
-      throw pass.refused(
-          "this requires a pass for all volumes", "the pass is for " + pass.volumes());
+      accessToken.requireAccess(route.access().right().get(), context.env().now());
+    if (volume.isPresent()) accessToken.requireAccess(volume.get());
+    else if (!route.filtersVolumes() && !accessToken.coversAllVolumes())
+      throw accessToken.accessDenied(
+          "this requires a pass for all volumes", "the pass is for " + accessToken.volumes());
   }
 
   /** Follows the exit codes in docs/reference/command-line.md. */
-  private static int status(RefusalCode code) {
-    if (code == RefusalCode.BUSY) return HttpStatus.TOO_MANY_REQUESTS_429;
+  private static int status(ErrorCode code) {
+    if (code == ErrorCode.BUSY) return HttpStatus.TOO_MANY_REQUESTS_429;
     return switch (code.exitCode()) {
       case 2 -> HttpStatus.BAD_REQUEST_400;
       case 4, 5, 7 -> HttpStatus.CONFLICT_409;

@@ -1,10 +1,10 @@
 package io.backstay.gateway.http;
 
-import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.CommandError;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
@@ -38,25 +38,27 @@ public final class WebServer implements AutoCloseable {
    * Every connection can block a thread, for example with half a body. With Jetty's default of 200
    * threads, that many strangers would stop the console.
    */
-  private static final int THREADS_MAX = 2 * (Connections.IDLE_MAX + Connections.ACTIVE_MAX);
+  private static final int THREADS_MAX =
+      2 * (HttpConnectionLimiter.IDLE_MAX + HttpConnectionLimiter.ACTIVE_MAX);
 
   private static final int ACCEPT_QUEUE = 512;
   private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
 
   private final WebAddress address;
-  private final Time time;
-  private final Connections connections;
+  private final Env env;
+  private final HttpConnectionLimiter connections;
   private final Server server = new Server(new VirtualThreadPool(THREADS_MAX));
   private Optional<PeriodicTask> upkeep = Optional.empty();
   private Optional<PeriodicTask> renewals = Optional.empty();
 
   public WebServer(
-      WebAddress address, List<Route> routes, Call.Context context, MeterRegistry metrics) {
+      WebAddress address, List<Route> routes, ApiCall.Context context, MeterRegistry metrics) {
     this.address = address;
-    this.time = context.time();
-    this.connections = new Connections(time);
-    server.setHandler(new Router(routes, context, new Origins(address), connections, metrics));
-    server.setErrorHandler(WebServer::malformed);
+    this.env = context.env();
+    this.connections = new HttpConnectionLimiter(env);
+    server.setHandler(
+        new Router(routes, context, new OriginValidator(address), connections, metrics));
+    server.setErrorHandler(WebServer::handleMalformed);
   }
 
   /**
@@ -70,15 +72,15 @@ public final class WebServer implements AutoCloseable {
     settings.setHeaderCacheSize(0);
     HttpConnectionFactory http = new HttpConnectionFactory(settings);
     http.addEventListener(connections);
-    Optional<Https> https = Optional.empty();
+    Optional<ReloadingTlsContext> https = Optional.empty();
     if (address.tls().isPresent()) {
-      https = Optional.of(new Https(address.tls().get(), time));
+      https = Optional.of(new ReloadingTlsContext(address.tls().get(), env));
       // Origins checks the host name; the certificate need not match it behind a proxy or tunnel.
       settings.addCustomizer(new SecureRequestCustomizer(false));
     }
     ServerConnector connector =
         https.isPresent()
-            ? new ServerConnector(server, 1, 1, https.get().connections(), http)
+            ? new ServerConnector(server, 1, 1, https.get().connectionFactory(), http)
             : new ServerConnector(server, 1, 1, http);
     connector.setHost(ServerRecord.hostOf(address.listen()));
     connector.setPort(Integer.parseInt(address.listen().replaceFirst(".*:", "")));
@@ -97,27 +99,27 @@ public final class WebServer implements AutoCloseable {
     upkeep =
         Optional.of(
             new PeriodicTask(
-                    time,
-                    "close idle connections",
-                    Duration.ofSeconds(1),
-                    connections::closeSurplus)
+                    env, "close idle connections", Duration.ofSeconds(1), connections::closeSurplus)
                 .start());
-    renewals = https.map(Https::followRenewals);
+    renewals = https.map(ReloadingTlsContext::startReloading);
     LOG.info("the console is at {}", address.origin());
   }
 
   /** Answers a request that Jetty has rejected. Jetty's own page would quote the request. */
-  private static boolean malformed(Request request, Response response, Callback done)
+  private static boolean handleMalformed(Request request, Response response, Callback done)
       throws IOException {
-    Answer.secure(response);
+    ResponseWriter.addSecurityHeaders(response);
     response.getHeaders().put(HttpHeader.CONTENT_TYPE, "application/json");
-    Failure failure =
-        Failure.usage(
+    CommandError commandError =
+        CommandError.usage(
             "the request is malformed or too large: " + HttpStatus.getMessage(response.getStatus()),
             "",
             "");
     response.write(
-        true, ByteBuffer.wrap(Cbor.json().writeValueAsBytes(new Failure.Report(failure))), done);
+        true,
+        ByteBuffer.wrap(
+            Cbor.jsonMapper().writeValueAsBytes(new CommandError.JsonEnvelope(commandError))),
+        done);
     return true;
   }
 

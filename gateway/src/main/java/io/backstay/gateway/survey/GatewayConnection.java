@@ -1,19 +1,19 @@
 package io.backstay.gateway.survey;
 
 import io.backstay.authority.Signer;
-import io.backstay.client.connection.Connection;
-import io.backstay.model.RefusedException;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
+import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,29 +24,29 @@ import java.util.Optional;
  * A connection without Temporal and without an operator key. Unlike a command, it waits only
  * briefly for the catalog before it uses the last known records.
  */
-public final class GatewayConnection implements Connection, Servers {
+public final class GatewayConnection implements ClientConnection, ServerRpc {
   private static final Duration CATALOG_WAIT = Duration.ofSeconds(2);
 
-  private final String group;
+  private final String groupId;
   private final String catalogAddress;
-  private final Servers servers;
-  private final Time time;
+  private final ServerRpc servers;
+  private final Env env;
 
   /** The callers that wait for the current read of the catalog; empty if none is in progress. */
-  private final List<Gate> waiting = new ArrayList<>();
+  private final List<WakeSignal> waiting = new ArrayList<>();
 
-  private volatile Optional<CatalogView> known = Optional.empty();
+  private volatile Optional<CatalogView> cachedCatalog = Optional.empty();
 
-  public GatewayConnection(String group, String catalogAddress, Servers servers, Time time) {
-    this.group = group;
+  public GatewayConnection(String groupId, String catalogAddress, ServerRpc servers, Env env) {
+    this.groupId = groupId;
     this.catalogAddress = catalogAddress;
     this.servers = servers;
-    this.time = time;
+    this.env = env;
   }
 
   /** The newest known records. Does not ask the catalog. */
-  public Optional<CatalogView> known() {
-    return known;
+  public Optional<CatalogView> cachedCatalog() {
+    return cachedCatalog;
   }
 
   /** Returns when the catalog or its copy has been read, or after a short time. */
@@ -58,17 +58,17 @@ public final class GatewayConnection implements Connection, Servers {
   public CatalogView catalog() throws UnreachableException, InterruptedException {
     boolean isAnswered = refresh();
     CatalogView view =
-        known.orElseThrow(() ->
+        cachedCatalog.orElseThrow(() ->
             new UnreachableException(
                 "the catalog at %s has never answered this gateway".formatted(catalogAddress),
                 null));
-    return isAnswered ? view : view.asCopy();
+    return isAnswered ? view : view.asCachedCopy();
   }
 
   private boolean refresh() throws InterruptedException {
-    Gate answered = time.gate();
+    WakeSignal answered = env.newSignal();
     synchronized (waiting) {
-      if (waiting.isEmpty()) time.fork("read the catalog", this::read);
+      if (waiting.isEmpty()) env.fork("read the catalog", this::read);
       waiting.add(answered);
     }
     return answered.await(CATALOG_WAIT);
@@ -76,14 +76,14 @@ public final class GatewayConnection implements Connection, Servers {
 
   private void read() {
     try {
-      known = Optional.of(servers.catalog());
+      cachedCatalog = Optional.of(servers.catalog());
     } catch (IOException e) {
-      known = known.map(CatalogView::asCopy);
+      cachedCatalog = cachedCatalog.map(CatalogView::asCachedCopy);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
       synchronized (waiting) {
-        waiting.forEach(Gate::open);
+        waiting.forEach(WakeSignal::signal);
         waiting.clear();
       }
     }
@@ -91,8 +91,8 @@ public final class GatewayConnection implements Connection, Servers {
 
   /** The first host's node, or a stand-in until the catalog has answered once. */
   ServerRecord catalogServer() {
-    return known
-        .flatMap(view -> view.membership().first())
+    return cachedCatalog
+        .flatMap(view -> view.membership().firstHostNode())
         .orElseGet(() -> new ServerRecord("catalog", Role.CATALOG, "unknown", catalogAddress, ""));
   }
 
@@ -102,13 +102,14 @@ public final class GatewayConnection implements Connection, Servers {
   }
 
   @Override
-  public Channel open(String server) throws RefusedException, IOException, InterruptedException {
-    return servers.open(server);
+  public Channel openChannel(String server)
+      throws BackstayException, IOException, InterruptedException {
+    return servers.openChannel(server);
   }
 
   @Override
-  public String group() {
-    return group;
+  public String groupId() {
+    return groupId;
   }
 
   @Override
@@ -117,12 +118,12 @@ public final class GatewayConnection implements Connection, Servers {
   }
 
   @Override
-  public Servers servers() {
+  public ServerRpc servers() {
     return this;
   }
 
   @Override
-  public Runs runs() throws UnreachableException {
+  public TemporalRunClient runs() throws UnreachableException {
     throw new UnreachableException("a gateway has no access to Temporal", null);
   }
 
@@ -132,7 +133,7 @@ public final class GatewayConnection implements Connection, Servers {
   }
 
   @Override
-  public Time time() {
-    return time;
+  public Env env() {
+    return env;
   }
 }

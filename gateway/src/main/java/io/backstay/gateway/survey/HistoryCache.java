@@ -2,8 +2,8 @@ package io.backstay.gateway.survey;
 
 import io.backstay.client.GroupClient;
 import io.backstay.client.point.RecentHistory;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -12,22 +12,22 @@ final class HistoryCache {
   private static final Duration AGE_MAX = Duration.ofMinutes(1);
 
   private final GroupClient client;
-  private final Time time;
-  private final Guard asking = new Guard();
+  private final Env env;
+  private final CloseableLock refreshLock = new CloseableLock();
   private RecentHistory history;
-  private long askedNanos;
+  private long refreshedNanos;
 
   HistoryCache(GroupClient client) {
     this.client = client;
-    this.time = client.connection().time();
+    this.env = client.connection().env();
   }
 
   /** Waits a few seconds at most, even if an archive hangs. */
   RecentHistory get() throws IOException, InterruptedException {
-    try (var _ = asking.hold()) {
-      if (history == null || time.nanos() - askedNanos >= AGE_MAX.toNanos()) {
+    try (var _ = refreshLock.acquire()) {
+      if (history == null || env.nanoTime() - refreshedNanos >= AGE_MAX.toNanos()) {
         history = client.points().recentHistory();
-        askedNanos = time.nanos();
+        refreshedNanos = env.nanoTime();
       }
       return history;
     }

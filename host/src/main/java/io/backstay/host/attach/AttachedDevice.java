@@ -6,6 +6,6 @@ import io.backstay.device.KernelDisk;
 record AttachedDevice(KernelDisk disk, BackendId id) {
   /** False once the disk has been freed, after which another program may use it. */
   boolean exists() {
-    return disk.backend().filter(id.text()::equals).isPresent();
+    return disk.backend().filter(id.encode()::equals).isPresent();
   }
 }

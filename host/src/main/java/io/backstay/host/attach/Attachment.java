@@ -12,7 +12,7 @@ import java.util.Optional;
  */
 public record Attachment(String volume, Optional<String> mountPoint, String mountOptions) {
   public Attachment {
-    Names.requireNew("volume", volume);
+    Names.requireValidNew("volume", volume);
     // Both values end up in a systemd unit, where these characters have a meaning.
     if (mountPoint
         .filter(path -> !path.matches("/[^\\p{Cntrl}%\\\\]*[^\\p{Cntrl}%\\\\ ]"))
@@ -31,7 +31,7 @@ public record Attachment(String volume, Optional<String> mountPoint, String moun
   }
 
   /** The stable name of a volume's device. */
-  public static Path link(String volume) {
+  public static Path deviceLink(String volume) {
     return Path.of("/dev/backstay", volume);
   }
 }

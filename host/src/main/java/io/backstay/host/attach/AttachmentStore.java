@@ -1,7 +1,7 @@
 package io.backstay.host.attach;
 
+import io.backstay.device.AtomicFiles;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.SmallFile;
 import io.backstay.model.Names;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -23,7 +23,7 @@ record AttachmentStore(Path server) {
   private static final String SUFFIX = ".json";
 
   /** Distinguishes this server's devices from those of other servers on the host. */
-  String owner() {
+  String ownerId() {
     return Cbor.hash(server.toString()).substring(0, 8);
   }
 
@@ -36,13 +36,14 @@ record AttachmentStore(Path server) {
     return volumes;
   }
 
-  boolean has(String volume) {
+  boolean contains(String volume) {
     return Files.exists(file(volume));
   }
 
   Optional<Attachment> find(String volume) throws IOException {
     try {
-      return Optional.of(Cbor.json().readValue(SmallFile.read(file(volume)), Attachment.class));
+      return Optional.of(
+          Cbor.jsonMapper().readValue(AtomicFiles.read(file(volume)), Attachment.class));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IOException e) {
@@ -53,13 +54,14 @@ record AttachmentStore(Path server) {
 
   /** Durable on return. */
   void put(Attachment attachment) throws IOException {
-    FileDirectory.at(directory())
-        .publish(attachment.volume() + SUFFIX, Cbor.json().writeValueAsBytes(attachment));
+    FileDirectory.openOrCreate(directory())
+        .writeAtomically(
+            attachment.volume() + SUFFIX, Cbor.jsonMapper().writeValueAsBytes(attachment));
   }
 
   /** Durable on return. */
   void remove(String volume) throws IOException {
-    if (Files.deleteIfExists(file(volume))) FileDirectory.at(directory()).sync();
+    if (Files.deleteIfExists(file(volume))) FileDirectory.openOrCreate(directory()).sync();
   }
 
   private Path directory() {
@@ -67,6 +69,6 @@ record AttachmentStore(Path server) {
   }
 
   private Path file(String volume) {
-    return directory().resolve(Names.require("volume", volume) + SUFFIX);
+    return directory().resolve(Names.requireValid("volume", volume) + SUFFIX);
   }
 }

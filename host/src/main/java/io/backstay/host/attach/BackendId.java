@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  * The label by which a server recognises its devices. Device numbers would not do: another program
  * may have taken the number since the last process used it.
  *
- * @param owner see {@link AttachmentStore#owner}
+ * @param owner see {@link AttachmentStore#ownerId}
  * @param contentId the volume's content id when the device was created
  * @param serial random, to tell a device from a disconnected one that is still open
  */
@@ -29,7 +29,7 @@ record BackendId(String owner, String volume, String contentId, String serial) {
     return new ContentId(contentId, Optional.empty()).exportName(volume);
   }
 
-  String text() {
+  String encode() {
     return KernelDisk.BACKEND_PREFIX + String.join(":", owner, volume, contentId, serial);
   }
 }

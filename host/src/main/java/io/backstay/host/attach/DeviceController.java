@@ -1,15 +1,15 @@
 package io.backstay.host.attach;
 
-import io.backstay.device.DiskUsers;
-import io.backstay.device.MemoryPressure;
-import io.backstay.device.Tools;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.device.DeviceUseScanner;
+import io.backstay.device.MemoryPressureGuard;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.nbd.ContentId;
-import io.backstay.nbd.UnixDoor;
-import io.backstay.seam.Time;
-import io.backstay.storage.Attachments;
+import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.seam.Env;
+import io.backstay.storage.DeviceAttacher;
 import io.backstay.wire.AttachmentStatus;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
@@ -35,15 +35,15 @@ import org.slf4j.LoggerFactory;
  * <p>The server itself never opens a device or a file on it. If it were killed during such a call,
  * it could not exit until its successor had answered the request.
  */
-public final class DeviceController implements Attachments {
+public final class DeviceController implements DeviceAttacher {
   private static final Logger LOG = LoggerFactory.getLogger(DeviceController.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final AttachmentStore store;
-  private final HostDevices devices;
+  private final DeviceRegistry devices;
   private final MountService mounts;
-  private final UnixDoor door;
-  private final Time time;
+  private final UnixSocketEndpoint endpoint;
+  private final Env env;
   private final Map<String, DeviceReconciler> reconcilers = new ConcurrentHashMap<>();
   private final Map<String, Long> generations = new ConcurrentHashMap<>();
   private volatile boolean stopped;
@@ -51,12 +51,13 @@ public final class DeviceController implements Attachments {
   /**
    * @param server the storage server's directory
    */
-  public DeviceController(Path server, UnixDoor door, Tools tools, Time time) {
+  public DeviceController(
+      Path server, UnixSocketEndpoint endpoint, ProgramRunner programRunner, Env env) {
     this.store = new AttachmentStore(server);
-    this.devices = new HostDevices(store.owner(), tools);
-    this.mounts = MountService.of(server, tools);
-    this.door = door;
-    this.time = time;
+    this.devices = new DeviceRegistry(store.ownerId(), programRunner);
+    this.mounts = MountService.of(server, programRunner);
+    this.endpoint = endpoint;
+    this.env = env;
   }
 
   /** A device is kept connected even if its attachment's file is lost, because it may be in use. */
@@ -76,14 +77,19 @@ public final class DeviceController implements Attachments {
         volume,
         _ -> {
           try {
-            MemoryPressure.avoidOomKiller();
+            MemoryPressureGuard.avoidOomKiller();
           } catch (IOException e) {
             LOG.warn("this server is not protected from the OOM killer: {}", e.getMessage());
           }
           DeviceReconciler reconciler =
               new DeviceReconciler(
-                  volume, store, devices, door, () -> generations.getOrDefault(volume, 0L), time);
-          time.fork("device of " + volume, () -> watch(volume, reconciler));
+                  volume,
+                  store,
+                  devices,
+                  endpoint,
+                  () -> generations.getOrDefault(volume, 0L),
+                  env);
+          env.fork("device of " + volume, () -> watch(volume, reconciler));
           return reconciler;
         });
   }
@@ -91,7 +97,7 @@ public final class DeviceController implements Attachments {
   private void watch(String volume, DeviceReconciler reconciler) {
     try {
       do {
-        time.sleep(CHECK_INTERVAL);
+        env.sleep(CHECK_INTERVAL);
         refresh(volume);
       } while (!stopped
           && reconcilers.computeIfPresent(volume, (_, kept) -> isDetached(kept) ? null : kept)
@@ -113,17 +119,17 @@ public final class DeviceController implements Attachments {
   }
 
   @Override
-  public void opened(String volume, ContentId content, long generation) throws IOException {
+  public void onVolumeOpened(String volume, ContentId content, long generation) throws IOException {
     generations.put(volume, generation);
     Optional<AttachedDevice> device = device(volume, content);
-    if (device.isPresent()) HostDevices.setGeneration(device.get(), generation);
+    if (device.isPresent()) DeviceRegistry.setGeneration(device.get(), generation);
   }
 
   @Override
-  public boolean hasSeenLater(String volume, ContentId content, long generation)
+  public boolean hasSeenLaterGeneration(String volume, ContentId content, long generation)
       throws IOException {
     Optional<AttachedDevice> device = device(volume, content);
-    return device.isPresent() && HostDevices.generation(device.get()) > generation;
+    return device.isPresent() && DeviceRegistry.generation(device.get()) > generation;
   }
 
   private Optional<AttachedDevice> device(String volume, ContentId content) throws IOException {
@@ -137,9 +143,9 @@ public final class DeviceController implements Attachments {
     if (reconciler == null || stopped) return;
     try {
       // Mounting reads from the device, so it must not hold up the thread that reconnects it.
-      if (reconciler.reconcile()) time.fork("mount " + volume, () -> mount(volume, reconciler));
-    } catch (RefusedException | IOException | RuntimeException e) {
-      reconciler.failed(e);
+      if (reconciler.reconcile()) env.fork("mount " + volume, () -> mount(volume, reconciler));
+    } catch (BackstayException | IOException | RuntimeException e) {
+      reconciler.recordFailure(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -152,18 +158,18 @@ public final class DeviceController implements Attachments {
       Optional<AttachedDevice> device = devices.find(volume);
       if (attachment.isPresent() && device.isPresent())
         mounts.mount(attachment.get(), device.get().disk());
-    } catch (RefusedException | IOException e) {
-      reconciler.mountFailed(e);
+    } catch (BackstayException | IOException e) {
+      reconciler.recordMountFailure(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
   @Override
-  public void attach(String volume) throws RefusedException, IOException, InterruptedException {
-    if (!store.has(volume))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "the volume has no attachment on this host")
+  public void attach(String volume) throws BackstayException, IOException, InterruptedException {
+    if (!store.contains(volume))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "the volume has no attachment on this host")
               .next("on the volume's host, run: backstay volume attach " + volume));
     reconciler(volume).reconcile();
   }
@@ -175,7 +181,7 @@ public final class DeviceController implements Attachments {
 
   @Override
   public void remove(String volume) throws IOException, InterruptedException {
-    if (store.has(volume)) mounts.uninstall(volume);
+    if (store.contains(volume)) mounts.uninstallUnits(volume);
     store.remove(volume);
     disconnect(volume);
   }
@@ -185,7 +191,7 @@ public final class DeviceController implements Attachments {
     Map<String, DeviceReconciler> selected = new TreeMap<>(reconcilers);
     selected.keySet().removeIf(volumes.negate());
     if (selected.isEmpty()) return Map.of();
-    DiskUsers users = new DiskUsers();
+    DeviceUseScanner users = new DeviceUseScanner();
     Map<String, AttachmentStatus> all = new TreeMap<>();
     selected.forEach((volume, reconciler) -> {
       if (!isDetached(reconciler)) all.put(volume, reconciler.status(users));
@@ -194,7 +200,7 @@ public final class DeviceController implements Attachments {
   }
 
   @Override
-  public Runnable measure(MeterRegistry registry) {
+  public Runnable registerMetrics(MeterRegistry registry) {
     MultiGauge ready =
         MultiGauge.builder("backstay.device.ready")
             .description(

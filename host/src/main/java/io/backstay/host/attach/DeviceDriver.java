@@ -1,13 +1,13 @@
 package io.backstay.host.attach;
 
 import io.backstay.device.KernelDisk;
-import io.backstay.nbd.UnixDoor;
+import io.backstay.nbd.UnixSocketEndpoint;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 
 /** A way to turn an NBD export into a block device whose requests wait while the server is down. */
-sealed interface DeviceDriver permits KernelDriver, FuseDriver {
+sealed interface DeviceDriver permits KernelNbdDriver, FuseDriver {
   /** How long requests wait for the server before they fail. */
   Duration RECONNECT_TIMEOUT = Duration.ofDays(1);
 
@@ -21,7 +21,8 @@ sealed interface DeviceDriver permits KernelDriver, FuseDriver {
    *
    * @return false if the device has failed for good
    */
-  boolean maintain(AttachedDevice device, UnixDoor.DeviceExport export, UnixDoor door)
+  boolean reconcile(
+      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
       throws IOException, InterruptedException;
 
   /** Fails all requests, and frees the device once it is closed. Needs no server. */

@@ -1,11 +1,11 @@
 package io.backstay.host.attach;
 
-import io.backstay.device.DiskUsers;
+import io.backstay.device.DeviceUseScanner;
 import io.backstay.device.KernelDisk;
-import io.backstay.model.RefusedException;
-import io.backstay.nbd.UnixDoor;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.model.BackstayException;
+import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import io.backstay.wire.AttachmentStatus;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -26,11 +26,11 @@ final class DeviceReconciler {
 
   private final String volume;
   private final AttachmentStore store;
-  private final HostDevices devices;
-  private final UnixDoor door;
+  private final DeviceRegistry devices;
+  private final UnixSocketEndpoint endpoint;
   private final LongSupplier generation;
-  private final Time time;
-  private final Guard lock = new Guard();
+  private final Env env;
+  private final CloseableLock lock = new CloseableLock();
 
   private volatile Optional<String> failure = Optional.empty();
   private volatile Optional<String> mountFailure = Optional.empty();
@@ -40,17 +40,17 @@ final class DeviceReconciler {
   DeviceReconciler(
       String volume,
       AttachmentStore store,
-      HostDevices devices,
-      UnixDoor door,
+      DeviceRegistry devices,
+      UnixSocketEndpoint endpoint,
       LongSupplier generation,
-      Time time) {
+      Env env) {
     this.volume = volume;
     this.store = store;
     this.devices = devices;
-    this.door = door;
+    this.endpoint = endpoint;
     this.generation = generation;
-    this.time = time;
-    this.progressNanos = time.nanos();
+    this.env = env;
+    this.progressNanos = env.nanoTime();
   }
 
   /**
@@ -58,16 +58,16 @@ final class DeviceReconciler {
    *
    * @return whether a new device was created
    */
-  boolean reconcile() throws RefusedException, IOException, InterruptedException {
-    try (var _ = lock.hold()) {
-      Optional<UnixDoor.DeviceExport> export = door.deviceExport(volume);
+  boolean reconcile() throws BackstayException, IOException, InterruptedException {
+    try (var _ = lock.acquire()) {
+      Optional<UnixSocketEndpoint.DeviceExport> export = endpoint.deviceExport(volume);
       Optional<AttachedDevice> device = devices.find(volume);
-      noteProgress(device, export);
+      recordProgress(device, export);
       if (export.isEmpty()) return false;
       dropOrphanedConnection(device);
-      Path socket = door.deviceSocket();
-      boolean isKept = device.isPresent() && keep(device.get(), export.get());
-      boolean isNew = !isKept && store.has(volume) && create(export.get(), socket);
+      Path socket = endpoint.deviceSocket();
+      boolean isKept = device.isPresent() && maintainDevice(device.get(), export.get());
+      boolean isNew = !isKept && store.contains(volume) && create(export.get(), socket);
       failure = Optional.empty();
       return isNew;
     }
@@ -82,34 +82,34 @@ final class DeviceReconciler {
   }
 
   private void dropOrphanedConnection(Optional<AttachedDevice> device) {
-    if (device.isEmpty()) door.disconnectDevice(volume, "the device was detached");
+    if (device.isEmpty()) endpoint.disconnectDevice(volume, "the device was detached");
   }
 
   /** Remembers why {@link #reconcile} failed, for {@link #status}. */
-  void failed(Exception cause) {
+  void recordFailure(Exception cause) {
     Optional<String> reason = Optional.of(describe(cause));
     if (!reason.equals(failure)) LOG.error("the device of {} is not ready", volume, cause);
     failure = reason;
   }
 
   /** Remembers why the new device could not be mounted, until it is. */
-  void mountFailed(Exception cause) {
+  void recordMountFailure(Exception cause) {
     LOG.error("volume {} could not be mounted: {}", volume, describe(cause));
     mountFailure = Optional.of(describe(cause));
   }
 
   private static String describe(Exception cause) {
-    if (!(cause instanceof RefusedException refused)) return String.valueOf(cause.getMessage());
-    String found = refused.refusal().found();
-    return refused.refusal().message() + (found.isEmpty() ? "" : ": " + found);
+    if (!(cause instanceof BackstayException refused)) return String.valueOf(cause.getMessage());
+    String found = refused.error().found();
+    return refused.error().message() + (found.isEmpty() ? "" : ": " + found);
   }
 
   /** Returns false if the device had to be destroyed. */
-  private boolean keep(AttachedDevice device, UnixDoor.DeviceExport export)
+  private boolean maintainDevice(AttachedDevice device, UnixSocketEndpoint.DeviceExport export)
       throws IOException, InterruptedException {
     boolean hasSameContent = device.id().contentId().equals(export.contentId().value());
-    if (hasSameContent && devices.driverOf(device).maintain(device, export, door)) {
-      devices.publish(device);
+    if (hasSameContent && devices.driverOf(device).reconcile(device, export, endpoint)) {
+      devices.createLink(device);
       return true;
     }
     LOG.error(
@@ -121,18 +121,18 @@ final class DeviceReconciler {
     return false;
   }
 
-  private boolean create(UnixDoor.DeviceExport export, Path socket)
-      throws RefusedException, IOException, InterruptedException {
+  private boolean create(UnixSocketEndpoint.DeviceExport export, Path socket)
+      throws BackstayException, IOException, InterruptedException {
     devices.requireFreeName(volume);
-    String serial = "%016x".formatted(time.random().nextLong());
+    String serial = "%016x".formatted(env.random().nextLong());
     BackendId id = new BackendId(devices.owner(), volume, export.contentId().value(), serial);
     AttachedDevice device = new AttachedDevice(devices.chooseDriver().create(id, socket), id);
-    if (!store.has(volume)) { // It was detached in the meantime.
+    if (!store.contains(volume)) { // It was detached in the meantime.
       devices.destroy(device);
       return false;
     }
-    HostDevices.setGeneration(device, generation.getAsLong());
-    devices.publish(device);
+    DeviceRegistry.setGeneration(device, generation.getAsLong());
+    devices.createLink(device);
     LOG.info("volume {} is attached as {}", volume, device.disk().path());
     return true;
   }
@@ -141,7 +141,8 @@ final class DeviceReconciler {
    * The kernel does not count the requests that wait for a connection, so a device without one
    * makes no progress. The FUSE daemon, though, connects only when it has a request.
    */
-  private void noteProgress(Optional<AttachedDevice> device, Optional<UnixDoor.DeviceExport> export)
+  private void recordProgress(
+      Optional<AttachedDevice> device, Optional<UnixSocketEndpoint.DeviceExport> export)
       throws IOException {
     if (device.isPresent()) {
       KernelDisk disk = device.get().disk();
@@ -151,25 +152,25 @@ final class DeviceReconciler {
           export.filter(served -> served.isConnected() || disk.isLoop()).isPresent();
       if (completedRequests == before && (!isReachable || disk.hasRequestsInFlight())) return;
     }
-    progressNanos = time.nanos();
+    progressNanos = env.nanoTime();
   }
 
   /** Whether the volume is neither attached nor supposed to be. */
   boolean isDetached() throws IOException {
-    return !store.has(volume) && devices.find(volume).isEmpty();
+    return !store.contains(volume) && devices.find(volume).isEmpty();
   }
 
   /** Whole seconds without progress, not counting the normal interval between two checks. */
-  long waitSeconds() {
-    return Math.max(0, Duration.ofNanos(time.nanos() - progressNanos).toSeconds() - 1);
+  long stalledSeconds() {
+    return Math.max(0, Duration.ofNanos(env.nanoTime() - progressNanos).toSeconds() - 1);
   }
 
   /** A device that cannot be examined counts as missing, and as being in use. */
-  AttachmentStatus status(DiskUsers users) {
+  AttachmentStatus status(DeviceUseScanner users) {
     try {
       return examine(users);
     } catch (IOException e) {
-      String path = Attachment.link(volume).toString();
+      String path = Attachment.deviceLink(volume).toString();
       return new AttachmentStatus(
           path,
           AttachmentStatus.State.MISSING,
@@ -182,11 +183,11 @@ final class DeviceReconciler {
     }
   }
 
-  private AttachmentStatus examine(DiskUsers users) throws IOException {
+  private AttachmentStatus examine(DeviceUseScanner users) throws IOException {
     Optional<KernelDisk> disk = devices.find(volume).map(AttachedDevice::disk);
     Optional<String> mountPoint = store.find(volume).flatMap(Attachment::mountPoint);
-    List<String> usedBy = disk.isPresent() ? users.of(disk.get()) : List.of();
-    long waitSeconds = usedBy.isEmpty() ? 0 : waitSeconds();
+    List<String> usedBy = disk.isPresent() ? users.usersOf(disk.get()) : List.of();
+    long waitSeconds = usedBy.isEmpty() ? 0 : stalledSeconds();
     AttachmentStatus.State state;
     if (disk.isEmpty()) state = AttachmentStatus.State.MISSING;
     else if (waitSeconds >= STALLED_AFTER.toSeconds()) state = AttachmentStatus.State.STALLED;
@@ -197,7 +198,7 @@ final class DeviceReconciler {
     if (state == AttachmentStatus.State.READY) mountFailure = Optional.empty();
     String reason = failure.or(() -> mountFailure).map(": "::concat).orElse("");
     return new AttachmentStatus(
-        Attachment.link(volume).toString(),
+        Attachment.deviceLink(volume).toString(),
         state,
         disk.map(found -> found.path().toString()),
         disk.map(
@@ -209,8 +210,8 @@ final class DeviceReconciler {
   }
 
   private Optional<String> problem(
-      AttachmentStatus.State state, Optional<String> mountPoint, DiskUsers users) {
-    Path link = Attachment.link(volume);
+      AttachmentStatus.State state, Optional<String> mountPoint, DeviceUseScanner users) {
+    Path link = Attachment.deviceLink(volume);
     return switch (state) {
       case READY -> Optional.empty();
       case MISSING -> Optional.of(link + " does not exist");
@@ -225,8 +226,8 @@ final class DeviceReconciler {
               "%s has not completed a request for %d s%s"
                   .formatted(
                       link,
-                      waitSeconds(),
-                      door.deviceExport(volume).isEmpty()
+                      stalledSeconds(),
+                      endpoint.deviceExport(volume).isEmpty()
                           ? ", because the volume is not being served"
                           : ""));
     };

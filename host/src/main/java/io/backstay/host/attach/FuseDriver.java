@@ -3,9 +3,9 @@ package io.backstay.host.attach;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.KernelDisk;
 import io.backstay.device.NativeSocket;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.host.group.SystemdSlices;
-import io.backstay.nbd.UnixDoor;
+import io.backstay.nbd.UnixSocketEndpoint;
 import io.backstay.wire.Cbor;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -25,15 +25,15 @@ import java.util.stream.Stream;
  * as a file, and a loop device turns the file into a disk. The daemon outlives the storage server,
  * and reconnects by itself when it next has a request.
  */
-record FuseDriver(Tools tools) implements DeviceDriver {
+record FuseDriver(ProgramRunner programRunner) implements DeviceDriver {
   private static final String DAEMON = "qemu-storage-daemon";
-  private static final Path DIRECTORY = HostDevices.RUNTIME.resolve("fuse");
+  private static final Path DIRECTORY = DeviceRegistry.RUNTIME.resolve("fuse");
   private static final int MONITOR_LINES_MAX = 100;
 
   /** What this host lacks for the fallback. */
-  List<String> missing() {
+  List<String> missingPrerequisites() {
     return Stream.concat(
-            Stream.of(DAEMON, "losetup").filter(program -> !tools.has(program)),
+            Stream.of(DAEMON, "losetup").filter(program -> !programRunner.isInstalled(program)),
             Stream.of("/dev/fuse", "/dev/loop-control")
                 .filter(node -> !Files.exists(Path.of(node))))
         .toList();
@@ -48,10 +48,10 @@ record FuseDriver(Tools tools) implements DeviceDriver {
     Files.createFile(file(id));
     try {
       List<String> command =
-          SystemdSlices.ofThisMachine().start("devices", daemonCommand(id, socket));
-      tools.run(command.getFirst(), command.stream().skip(1).toArray(String[]::new));
+          SystemdSlices.detect().wrapCommand("devices", daemonCommand(id, socket));
+      programRunner.run(command.getFirst(), command.stream().skip(1).toArray(String[]::new));
       // No direct I/O: FUSE serialises only buffered writes, and the daemon has one request buffer.
-      String loop = tools.run("losetup", "--find", "--show", file(id).toString());
+      String loop = programRunner.run("losetup", "--find", "--show", file(id).toString());
       return new KernelDisk(Path.of(loop).getFileName().toString());
     } catch (IOException e) {
       stopDaemon(id);
@@ -61,7 +61,7 @@ record FuseDriver(Tools tools) implements DeviceDriver {
 
   private List<String> daemonCommand(BackendId id, Path socket) {
     return List.of(
-        tools.path(DAEMON),
+        programRunner.path(DAEMON),
         "--daemonize",
         "--pidfile=" + pidFile(id),
         "--chardev=socket,id=monitor,server=on,wait=off,path=" + monitor(id),
@@ -76,18 +76,19 @@ record FuseDriver(Tools tools) implements DeviceDriver {
   }
 
   @Override
-  public boolean maintain(AttachedDevice device, UnixDoor.DeviceExport export, UnixDoor door)
+  public boolean reconcile(
+      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
       throws IOException, InterruptedException {
     BackendId id = device.id();
     if (daemon(id).isEmpty()) return false;
     if (device.disk().sizeBytes() >= export.sizeBytes()) return true;
     // The daemon learns the size only when it connects, and connects only for a request.
-    door.disconnectDevice(id.volume(), "the volume has grown");
-    tools.run("dd", "if=" + file(id), "of=/dev/null", "iflag=direct", "bs=4096", "count=1");
+    endpoint.disconnectDevice(id.volume(), "the volume has grown");
+    programRunner.run("dd", "if=" + file(id), "of=/dev/null", "iflag=direct", "bs=4096", "count=1");
     resizeFile(id, export.sizeBytes());
     // The loop driver uses the size that the kernel has cached.
-    tools.run("stat", "--cached=never", file(id).toString());
-    tools.run("losetup", "--set-capacity", device.disk().path().toString());
+    programRunner.run("stat", "--cached=never", file(id).toString());
+    programRunner.run("losetup", "--set-capacity", device.disk().path().toString());
     return true;
   }
 
@@ -103,7 +104,8 @@ record FuseDriver(Tools tools) implements DeviceDriver {
             new BufferedReader(Channels.newReader(socket, StandardCharsets.UTF_8))) {
       socket.write(StandardCharsets.UTF_8.encode(commands));
       for (int lines = 0; lines < MONITOR_LINES_MAX; lines++) {
-        JsonNode reply = Cbor.json().readTree(Objects.requireNonNullElse(replies.readLine(), "{}"));
+        JsonNode reply =
+            Cbor.jsonMapper().readTree(Objects.requireNonNullElse(replies.readLine(), "{}"));
         if (reply.has("error"))
           throw new IOException(DAEMON + ": " + reply.at("/error/desc").asText());
         if (reply.has("id")) return;
@@ -116,14 +118,14 @@ record FuseDriver(Tools tools) implements DeviceDriver {
   @Override
   public void destroy(AttachedDevice device) throws IOException, InterruptedException {
     daemon(device.id()).ifPresent(ProcessHandle::destroyForcibly);
-    if (device.exists()) tools.run("losetup", "--detach", device.disk().path().toString());
+    if (device.exists()) programRunner.run("losetup", "--detach", device.disk().path().toString());
     stopDaemon(device.id());
   }
 
   /** The daemon caches nothing, so killing it loses no completed write. */
   private void stopDaemon(BackendId id) throws IOException, InterruptedException {
     daemon(id).ifPresent(ProcessHandle::destroyForcibly);
-    tools.succeeds("umount", "--lazy", "--no-canonicalize", file(id).toString());
+    programRunner.succeeds("umount", "--lazy", "--no-canonicalize", file(id).toString());
     for (Path file : List.of(monitor(id), pidFile(id), file(id))) Files.deleteIfExists(file);
   }
 
@@ -141,7 +143,7 @@ record FuseDriver(Tools tools) implements DeviceDriver {
     try {
       String pid = Files.readString(pidFile(id)).strip();
       byte[] arguments = Files.readAllBytes(Path.of("/proc", pid, "cmdline"));
-      boolean isDaemon = new String(arguments, StandardCharsets.UTF_8).contains(id.text());
+      boolean isDaemon = new String(arguments, StandardCharsets.UTF_8).contains(id.encode());
       return isDaemon ? ProcessHandle.of(Long.parseLong(pid)) : Optional.empty();
     } catch (NoSuchFileException e) {
       return Optional.empty();
@@ -149,7 +151,7 @@ record FuseDriver(Tools tools) implements DeviceDriver {
   }
 
   private static Path file(BackendId id) {
-    return DIRECTORY.resolve(id.text());
+    return DIRECTORY.resolve(id.encode());
   }
 
   private static Path pidFile(BackendId id) {

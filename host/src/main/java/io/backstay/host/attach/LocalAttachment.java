@@ -1,13 +1,13 @@
 package io.backstay.host.attach;
 
-import io.backstay.device.DiskUsers;
+import io.backstay.device.DeviceUseScanner;
 import io.backstay.device.KernelDisk;
-import io.backstay.device.Tools;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -33,34 +33,35 @@ public final class LocalAttachment {
   private final String volume;
   private final String storage;
   private final AttachmentStore store;
-  private final HostDevices devices;
+  private final DeviceRegistry devices;
   private final MountService mounts;
-  private final Tools tools;
-  private final Time time;
+  private final ProgramRunner programRunner;
+  private final Env env;
 
   /** Asks the storage server to create the device. */
-  public interface Server {
-    void attach() throws RefusedException, IOException, InterruptedException;
+  public interface AttachAction {
+    void attach() throws BackstayException, IOException, InterruptedException;
   }
 
-  LocalAttachment(String volume, String storage, Path server, Tools tools, Time time) {
+  LocalAttachment(
+      String volume, String storage, Path server, ProgramRunner programRunner, Env env) {
     this.volume = volume;
     this.storage = storage;
     this.store = new AttachmentStore(server);
-    this.devices = new HostDevices(store.owner(), tools);
-    this.mounts = MountService.of(server, tools);
-    this.tools = tools;
-    this.time = time;
+    this.devices = new DeviceRegistry(store.ownerId(), programRunner);
+    this.mounts = MountService.of(server, programRunner);
+    this.programRunner = programRunner;
+    this.env = env;
   }
 
   /** Sends SIGKILL to a frozen storage server, which closes its sockets and unblocks the kernel. */
-  public interface Killer {
+  public interface KillAction {
     void kill(String storage) throws IOException, InterruptedException;
   }
 
   /** Whether the volume is attached, or is supposed to be. */
   boolean exists() throws IOException {
-    return store.has(volume) || devices.find(volume).isPresent();
+    return store.contains(volume) || devices.find(volume).isPresent();
   }
 
   /** Whether systemd attaches and mounts the volume at boot. If not, 'backstay up' does. */
@@ -69,7 +70,7 @@ public final class LocalAttachment {
   }
 
   /** Refuses unless this host can attach the volume. Changes nothing. */
-  public void requireAttachable() throws RefusedException, IOException, InterruptedException {
+  public void requireAttachable() throws BackstayException, IOException, InterruptedException {
     if (devices.find(volume).isEmpty()) devices.chooseDriver();
     devices.requireFreeName(volume);
   }
@@ -79,9 +80,9 @@ public final class LocalAttachment {
    *
    * @param requested without a mount point, an earlier one is kept
    */
-  public void attach(Attachment requested, Server server)
-      throws RefusedException, IOException, InterruptedException {
-    HostDevices.requireRoot();
+  public void attach(Attachment requested, AttachAction attachAction)
+      throws BackstayException, IOException, InterruptedException {
+    DeviceRegistry.requireRoot();
     requireAttachable();
     Optional<Attachment> before = store.find(volume);
     boolean existed = exists();
@@ -89,17 +90,17 @@ public final class LocalAttachment {
     if (requested.mountPoint().isPresent()) requireMountPoint(requested, before);
     try {
       if (before.isEmpty()) store.put(Attachment.withoutMount(volume));
-      server.attach();
+      attachAction.attach();
       KernelDisk disk = disk().orElseThrow(() -> new IOException("the device has disappeared"));
       if (wanted.mountPoint().isPresent()) requireFileSystem();
       store.put(wanted);
-      mounts.install(wanted);
+      mounts.installUnits(wanted);
       mounts.mount(wanted, disk);
-    } catch (RefusedException | IOException e) {
-      mounts.uninstall(volume);
+    } catch (BackstayException | IOException e) {
+      mounts.uninstallUnits(volume);
       if (before.isPresent()) {
         store.put(before.get());
-        mounts.install(before.get());
+        mounts.installUnits(before.get());
       } else {
         store.remove(volume);
         if (!existed) devices.destroy(volume);
@@ -109,52 +110,51 @@ public final class LocalAttachment {
   }
 
   private void requireMountPoint(Attachment requested, Optional<Attachment> before)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     Path point = Path.of(requested.mountPoint().orElseThrow());
-    Optional<Path> mounted = ownMount();
+    Optional<Path> mounted = managedMountPoint();
     if (mounted.isPresent() && !before.equals(Optional.of(requested)))
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.IN_USE,
-                  "%s is already mounted at %s".formatted(volume, mounted.get()))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.IN_USE, "%s is already mounted at %s".formatted(volume, mounted.get()))
               .next(
                   "to change its mount point or options, first run: backstay volume detach "
                       + volume));
-    DiskUsers users = new DiskUsers();
+    DeviceUseScanner users = new DeviceUseScanner();
     Optional<KernelDisk> disk = disk();
     if (disk.isPresent() && users.mountPoints(disk.get()).contains(point)) return;
-    if (users.isMountPoint(point)) throw MountService.occupied(point);
+    if (users.isMountPoint(point)) throw MountService.occupiedError(point);
     for (String other : store.volumes())
       if (!other.equals(volume)
           && store.find(other).flatMap(Attachment::mountPoint).equals(requested.mountPoint()))
-        throw unusable(point, "it is the mount point of volume " + other);
-    if (tools.succeeds("findmnt", "--fstab", "--mountpoint", point.toString()))
-      throw unusable(point, "/etc/fstab mounts another file system there");
+        throw unusableError(point, "it is the mount point of volume " + other);
+    if (programRunner.succeeds("findmnt", "--fstab", "--mountpoint", point.toString()))
+      throw unusableError(point, "/etc/fstab mounts another file system there");
     if (!Files.exists(point)) return;
-    if (!Files.isDirectory(point)) throw unusable(point, "it is not a directory");
+    if (!Files.isDirectory(point)) throw unusableError(point, "it is not a directory");
     try (Stream<Path> entries = Files.list(point)) {
       if (entries.findAny().isPresent())
-        throw unusable(point, "it contains files, which the mount would hide");
+        throw unusableError(point, "it contains files, which the mount would hide");
     }
   }
 
-  private RefusedException unusable(Path point, String found) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.UNUSABLE_PATH, point + " cannot be used as a mount point")
+  private BackstayException unusableError(Path point, String found) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.UNUSABLE_PATH, point + " cannot be used as a mount point")
             .attempted("mount %s at %s".formatted(volume, point))
             .found(found)
             .next("choose an empty or new directory"));
   }
 
-  private void requireFileSystem() throws RefusedException, InterruptedException, IOException {
-    String link = Attachment.link(volume).toString();
-    tools.require("util-linux", "blkid");
-    if (tools.succeeds(
+  private void requireFileSystem() throws BackstayException, InterruptedException, IOException {
+    String link = Attachment.deviceLink(volume).toString();
+    programRunner.requireInstalled("util-linux", "blkid");
+    if (programRunner.succeeds(
         "blkid", "--probe", "--usages", "filesystem", "--match-token", "USAGE=filesystem", link))
       return;
-    boolean isBlank = !tools.succeeds("blkid", "--probe", link);
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, volume + " has no file system")
+    boolean isBlank = !programRunner.succeeds("blkid", "--probe", link);
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, volume + " has no file system")
             .attempted("mount " + volume)
             .found(
                 isBlank
@@ -168,38 +168,38 @@ public final class LocalAttachment {
   }
 
   /** Where Backstay has mounted the device; empty if it is not mounted there now. */
-  public Optional<Path> ownMount() throws IOException {
+  public Optional<Path> managedMountPoint() throws IOException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return Optional.empty();
     return store
         .find(volume)
         .flatMap(Attachment::mountPoint)
         .map(Path::of)
-        .filter(new DiskUsers().mountPoints(disk.get())::contains);
+        .filter(new DeviceUseScanner().mountPoints(disk.get())::contains);
   }
 
   /**
    * Unmounts Backstay's own mount, and checks that nothing else uses the device. The volume must be
    * served, or unmounting would wait for it.
    *
-   * @throws RefusedException {@code in-use}, naming the users; the mount is then unchanged
+   * @throws BackstayException {@code in-use}, naming the users; the mount is then unchanged
    */
-  public void release() throws RefusedException, IOException, InterruptedException {
+  public void release() throws BackstayException, IOException, InterruptedException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return;
-    Optional<Path> mounted = ownMount();
+    Optional<Path> mounted = managedMountPoint();
     if (mounted.isPresent()) mounts.unmount(mounted.get());
-    long deadline = time.nanos() + RELEASE_TIMEOUT.toNanos();
-    List<String> users = new DiskUsers().of(disk.get());
-    while (!users.isEmpty() && time.nanos() - deadline < 0) {
-      time.sleep(POLL_INTERVAL);
-      users = new DiskUsers().of(disk.get());
+    long deadline = env.nanoTime() + RELEASE_TIMEOUT.toNanos();
+    List<String> users = new DeviceUseScanner().usersOf(disk.get());
+    while (!users.isEmpty() && env.nanoTime() - deadline < 0) {
+      env.sleep(POLL_INTERVAL);
+      users = new DeviceUseScanner().usersOf(disk.get());
     }
     if (users.isEmpty()) return;
     if (mounted.isPresent()) remount();
-    throw new RefusedException(
-        Refusal.of(RefusalCode.IN_USE, volume + " is in use")
-            .attempted("release " + Attachment.link(volume))
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.IN_USE, volume + " is in use")
+            .attempted("release " + Attachment.deviceLink(volume))
             .found("it is " + String.join(" and ", users))
             .next(
                 "unmount it and stop its users. To fail their requests instead, run: backstay volume detach %s --force"
@@ -207,7 +207,7 @@ public final class LocalAttachment {
   }
 
   /** Mounts the device again after {@link #release}, if it exists. */
-  public void remount() throws RefusedException, IOException, InterruptedException {
+  public void remount() throws BackstayException, IOException, InterruptedException {
     Optional<Attachment> attachment = store.find(volume);
     Optional<KernelDisk> disk = disk();
     if (attachment.isPresent() && disk.isPresent()) mounts.mount(attachment.get(), disk.get());
@@ -220,22 +220,23 @@ public final class LocalAttachment {
    * @param ifFrozen called if the server neither reads from its socket nor closes it, in which case
    *     the kernel cannot disconnect the device
    */
-  public void detach(Killer ifFrozen) throws RefusedException, IOException, InterruptedException {
-    HostDevices.requireRoot();
-    Optional<Path> mounted = ownMount();
+  public void detach(KillAction ifFrozen)
+      throws BackstayException, IOException, InterruptedException {
+    DeviceRegistry.requireRoot();
+    Optional<Path> mounted = managedMountPoint();
     store.remove(volume);
-    Gate done = time.gate();
-    time.fork("watch " + storage, () -> killUnless(done, ifFrozen));
+    WakeSignal done = env.newSignal();
+    env.fork("watch " + storage, () -> killUnless(done, ifFrozen));
     try {
       devices.destroy(volume);
     } finally {
-      done.open();
+      done.signal();
     }
-    if (mounted.isPresent()) tools.succeeds("umount", "--lazy", mounted.get().toString());
-    mounts.uninstall(volume);
+    if (mounted.isPresent()) programRunner.succeeds("umount", "--lazy", mounted.get().toString());
+    mounts.uninstallUnits(volume);
   }
 
-  private void killUnless(Gate done, Killer killer) {
+  private void killUnless(WakeSignal done, KillAction killer) {
     try {
       if (!done.await(DISCONNECT_TIMEOUT)) killer.kill(storage);
     } catch (IOException e) {
@@ -249,17 +250,17 @@ public final class LocalAttachment {
   private void flush() throws IOException, InterruptedException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return;
-    for (Path point : new DiskUsers().mountPoints(disk.get()))
-      tools.succeeds("sync", "--file-system", point.toString());
-    tools.succeeds("sync", disk.get().path().toString());
+    for (Path point : new DeviceUseScanner().mountPoints(disk.get()))
+      programRunner.succeeds("sync", "--file-system", point.toString());
+    programRunner.succeeds("sync", disk.get().path().toString());
   }
 
   /** Like {@link #flush}, but unmounts each file system that is not busy. */
   void unmountAll() throws IOException, InterruptedException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return;
-    for (Path point : new DiskUsers().mountPoints(disk.get()).reversed())
-      tools.succeeds("umount", point.toString());
+    for (Path point : new DeviceUseScanner().mountPoints(disk.get()).reversed())
+      programRunner.succeeds("umount", point.toString());
     flush();
   }
 

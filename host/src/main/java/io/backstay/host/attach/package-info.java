@@ -1,6 +1,6 @@
 /**
  * Logged volumes as block devices of their own host. {@link
- * io.backstay.host.attach.LocalAttachments} carries out the administrator's commands. In the
+ * io.backstay.host.attach.AttachmentRegistry} carries out the administrator's commands. In the
  * storage server, {@link io.backstay.host.attach.DeviceController} creates the devices and keeps
  * them connected.
  */

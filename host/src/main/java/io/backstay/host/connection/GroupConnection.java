@@ -2,29 +2,29 @@ package io.backstay.host.connection;
 
 import io.backstay.authority.Signer;
 import io.backstay.client.GroupClient;
-import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.device.FileDirectory;
-import io.backstay.host.group.ActiveRole;
-import io.backstay.host.group.CatalogCopies;
+import io.backstay.host.group.ActiveHostStatus;
+import io.backstay.host.group.CatalogCopyFinder;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.OperatorFiles;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.Version;
-import io.backstay.host.supervisor.Group;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
-import io.backstay.net.Credentials;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.net.NettyNetwork;
-import io.backstay.seam.Time;
+import io.backstay.net.TlsCredentials;
+import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.HelloHandshake;
-import io.backstay.server.RemoteServers;
+import io.backstay.server.RemoteServerClient;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
@@ -32,10 +32,10 @@ import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -46,69 +46,71 @@ import java.util.Map;
 import java.util.Optional;
 
 /** One command's connections to the group's servers and to Temporal, each opened on first use. */
-public final class GroupConnection implements Group.Opening, Closeable {
+public final class GroupConnection implements GroupController.Connector, Closeable {
   private static final int LISTENER_MILLIS_MAX = 3_000;
 
-  private final Layout layout;
-  private final Time time;
+  private final GroupLayout layout;
+  private final Env env;
   private final Optional<String> identity;
   private Optional<NettyNetwork> network = Optional.empty();
   private Optional<GroupDialer> dialer = Optional.empty();
-  private Optional<RemoteServers> servers = Optional.empty();
+  private Optional<RemoteServerClient> servers = Optional.empty();
 
   /** By address. A connection stays open after Temporal has moved, as other threads may use it. */
-  private final Map<String, Runs> runs = new HashMap<>();
+  private final Map<String, TemporalRunClient> runs = new HashMap<>();
 
   private boolean hasLocated;
 
-  public GroupConnection(Layout layout, Time time) {
-    this(layout, time, Optional.empty());
+  public GroupConnection(GroupLayout layout, Env env) {
+    this(layout, env, Optional.empty());
   }
 
   /**
    * @param identity a server of this host, whose certificate is used instead of the default one
    */
-  public GroupConnection(Layout layout, Time time, Optional<String> identity) {
+  public GroupConnection(GroupLayout layout, Env env, Optional<String> identity) {
     this.identity = identity;
     this.layout = layout;
-    this.time = time;
+    this.env = env;
   }
 
   /** The group's servers, accessed with the operator's certificate. */
   @Override
-  public synchronized Servers servers(GroupFile group) throws IOException {
+  public synchronized ServerRpc servers(GroupFile group) throws IOException {
     if (servers.isEmpty()) {
-      OperatorFiles files = files(group);
+      OperatorCredentials files = files(group);
       network =
           Optional.of(
               new NettyNetwork(
-                  new Credentials(group.group(), files.certificate(), files.key(), files.ca()),
-                  time));
+                  new TlsCredentials(group.group(), files.certificate(), files.key(), files.ca()),
+                  env));
       HelloHandshake hello =
           new HelloHandshake(
               group.group(),
               files.name(),
-              Version.software(),
-              () -> servers.flatMap(RemoteServers::history),
-              time);
+              Version.fullVersion(),
+              () -> servers.flatMap(RemoteServerClient::history),
+              env);
       dialer = Optional.of(new GroupDialer(network.get(), hello));
       servers =
           Optional.of(
-              new RemoteServers(
+              new RemoteServerClient(
                   group.group(),
-                  group.catalog().address(),
+                  group.firstCatalogNode().address(),
                   dialer.get(),
                   GroupConnection::read,
-                  FileDirectory.at(layout.operator()),
-                  time));
-      servers.get().fallBackOn(() -> newestCopy(group));
+                  FileDirectory.openOrCreate(layout.operatorDirectory()),
+                  env));
+      servers.get().setCatalogFallback(() -> newestCopy(group));
     }
     return servers.get();
   }
 
   private Optional<CatalogCopy> newestCopy(GroupFile group) {
     try {
-      return new CatalogCopies(layout, group.group()).newest().map(CatalogCopies.Found::copy);
+      return new CatalogCopyFinder(layout, group.group())
+          .newest()
+          .map(CatalogCopyFinder.StoredCopy::copy);
     } catch (IOException e) {
       return Optional
           .empty(); // The command falls back on its cached copy of the catalog and shows the copy's
@@ -116,12 +118,12 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
   }
 
-  private OperatorFiles files(GroupFile group) throws IOException {
-    if (identity.isPresent()) return OperatorFiles.ofServer(layout, identity.get());
-    if (group.isOfFirstHost()) return operator();
+  private OperatorCredentials files(GroupFile group) throws IOException {
+    if (identity.isPresent()) return OperatorCredentials.ofServer(layout, identity.get());
+    if (group.isFirstHost()) return operator();
     return operator().exist()
-        ? OperatorFiles.ofAnother(layout)
-        : OperatorFiles.ofServer(layout, group);
+        ? OperatorCredentials.ofRemoteOperator(layout)
+        : OperatorCredentials.ofServer(layout, group);
   }
 
   /**
@@ -130,7 +132,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
    * @throws UnreachableException with the reason if this fails
    */
   @Override
-  public X509Certificate certificate(GroupFile group, ServerRecord server)
+  public X509Certificate fetchCertificate(GroupFile group, ServerRecord server)
       throws IOException, InterruptedException {
     servers(group);
     try (Channel channel = dialer.orElseThrow().dial(server.name(), server.address())) {
@@ -139,12 +141,13 @@ public final class GroupConnection implements Group.Opening, Closeable {
   }
 
   @Override
-  public Optional<String> otherCatalog(GroupFile group) throws IOException, InterruptedException {
+  public Optional<String> findOtherCatalog(GroupFile group)
+      throws IOException, InterruptedException {
     servers(group);
-    RemoteServers asked = servers.orElseThrow();
+    RemoteServerClient asked = servers.orElseThrow();
     try {
       boolean answers = !asked.catalog().isCopy();
-      boolean isOther = asked.facts().filter(facts -> facts.other().isPresent()).isPresent();
+      boolean isOther = asked.catalogInfo().filter(info -> info.other().isPresent()).isPresent();
       return answers || isOther ? Optional.of(asked.catalogAddress()) : Optional.empty();
     } catch (UnreachableException e) {
       return Optional.empty();
@@ -153,29 +156,29 @@ public final class GroupConnection implements Group.Opening, Closeable {
 
   /** The Java API of the group. The client shares these connections and opens no others. */
   public GroupClient client(GroupFile group) {
-    return new GroupClient(new OfGroup(group), new LocalProbe(layout, group));
+    return new GroupClient(new LazyConnection(group), new LocalHostProbe(layout, group));
   }
 
   /** Connects lazily, because a command that only waits for a run may never need the servers. */
-  private final class OfGroup implements Connection, Servers {
+  private final class LazyConnection implements ClientConnection, ServerRpc {
     private final GroupFile file;
 
-    OfGroup(GroupFile file) {
+    LazyConnection(GroupFile file) {
       this.file = file;
     }
 
     @Override
-    public String group() {
+    public String groupId() {
       return file.group();
     }
 
     @Override
     public String catalogName() {
-      return file.catalog().name();
+      return file.firstCatalogNode().name();
     }
 
     @Override
-    public Servers servers() {
+    public ServerRpc servers() {
       return this;
     }
 
@@ -185,7 +188,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
 
     @Override
-    public Runs runs() throws UnreachableException {
+    public TemporalRunClient runs() throws UnreachableException {
       return GroupConnection.this.runs(afterMove());
     }
 
@@ -195,10 +198,10 @@ public final class GroupConnection implements Group.Opening, Closeable {
      */
     private GroupFile afterMove() {
       Optional<String> named = membership().active().flatMap(ActiveHost::external);
-      if (named.isEmpty() || named.equals(file.temporal().external())) return file;
+      if (named.isEmpty() || named.equals(file.temporal().externalAddress())) return file;
       try {
         GroupFile present = GroupFile.read(layout);
-        return named.equals(present.temporal().external()) ? present : file;
+        return named.equals(present.temporal().externalAddress()) ? present : file;
       } catch (IOException e) {
         return file;
       }
@@ -206,7 +209,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
 
     private Membership membership() {
       synchronized (GroupConnection.this) {
-        return servers.map(RemoteServers::membership).orElse(Membership.UNKNOWN);
+        return servers.map(RemoteServerClient::membership).orElse(Membership.UNKNOWN);
       }
     }
 
@@ -217,8 +220,8 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
 
     @Override
-    public Time time() {
-      return time;
+    public Env env() {
+      return env;
     }
 
     @Override
@@ -227,8 +230,9 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
 
     @Override
-    public Channel open(String server) throws RefusedException, IOException, InterruptedException {
-      return GroupConnection.this.servers(file).open(server);
+    public Channel openChannel(String server)
+        throws BackstayException, IOException, InterruptedException {
+      return GroupConnection.this.servers(file).openChannel(server);
     }
 
     @Override
@@ -240,8 +244,9 @@ public final class GroupConnection implements Group.Opening, Closeable {
   private void requireKey(GroupFile group) throws UnreachableException {
     if (operator().exist()) return;
     throw new UnreachableException(
-        "this host has no operator key; run the command on host " + group.catalog().host(),
-        new NoOperatorKeyException(group.catalog().host()));
+        "this host has no operator key; run the command on host "
+            + group.firstCatalogNode().addressHost(),
+        new NoOperatorKeyException(group.firstCatalogNode().addressHost()));
   }
 
   /**
@@ -249,11 +254,11 @@ public final class GroupConnection implements Group.Opening, Closeable {
    * command's run time. This is safe here: the record came from the catalog over TLS, or from the
    * operator's own directory, and it is only displayed or used to find names.
    */
-  private static ProtectionRecord read(Signed record) throws RefusedException {
+  private static VolumeRecord read(SignedContent record) throws BackstayException {
     try {
-      return Cbor.volume(record);
+      return Cbor.decodeVolumeRecord(record);
     } catch (MalformedFrameException e) {
-      throw new RefusedException(RefusalCode.CORRUPT, "a record cannot be read: " + e.getMessage());
+      throw new BackstayException(ErrorCode.CORRUPT, "a record cannot be read: " + e.getMessage());
     }
   }
 
@@ -262,15 +267,16 @@ public final class GroupConnection implements Group.Opening, Closeable {
    *     would retry for many seconds
    */
   @Override
-  public synchronized Runs runs(GroupFile group) throws UnreachableException {
+  public synchronized TemporalRunClient runs(GroupFile group) throws UnreachableException {
     requireKey(group);
-    GroupFile found = located(group);
-    GroupFile.TemporalPlace place = found.temporal();
+    GroupFile found = resolveTemporal(group);
+    GroupFile.TemporalEndpoint place = found.temporal();
     if (!runs.containsKey(place.address())) {
       requireListener(place.address());
       runs.put(
           place.address(),
-          Runs.connect(operator().temporal(layout, found), place.namespace(), group.group(), time));
+          TemporalRunClient.connect(
+              operator().temporalAccess(layout, found), place.namespace(), group.group(), env));
     }
     return runs.get(place.address());
   }
@@ -279,19 +285,20 @@ public final class GroupConnection implements Group.Opening, Closeable {
    * The group file with the present address of the group's own Temporal server (rule C3). The first
    * call asks the catalog; later ones use the newest records that this connection has seen.
    */
-  public synchronized GroupFile located(GroupFile group) throws UnreachableException {
+  public synchronized GroupFile resolveTemporal(GroupFile group) throws UnreachableException {
     try {
       boolean isFixed =
           !group.temporal().hasOwnCertificate()
-              || group.isOfFirstHost() && ActiveRole.read(layout, group).active().isEmpty();
+              || group.isFirstHost() && ActiveHostStatus.read(layout, group).active().isEmpty();
       if (isFixed) return group;
-      Servers asked = servers(group);
+      ServerRpc asked = servers(group);
       if (!hasLocated) asked.catalog();
       hasLocated = true;
       return group.with(
           group
               .temporal()
-              .at(servers.orElseThrow().membership().temporalAddress(group.temporal().address())));
+              .withAddress(
+                  servers.orElseThrow().membership().temporalAddress(group.temporal().address())));
     } catch (IOException e) {
       throw new UnreachableException(e.getMessage(), e);
     } catch (InterruptedException e) {
@@ -301,10 +308,12 @@ public final class GroupConnection implements Group.Opening, Closeable {
   }
 
   /** Checks that a new group may use this namespace of an existing Temporal server. */
-  public void requireFree(String address, String namespace)
-      throws RefusedException, UnreachableException {
+  public void requireFreeNamespace(String address, String namespace)
+      throws BackstayException, UnreachableException {
     requireListener(address);
-    try (Runs asking = Runs.connect(TemporalAccess.open(address), namespace, "", time)) {
+    try (TemporalRunClient asking =
+        TemporalRunClient.connect(
+            TemporalClientConfig.unauthenticated(address), namespace, "", env)) {
       asking.requireOwnNamespace();
     }
   }
@@ -318,7 +327,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
   }
 
   /** Whether any process listens at this address. */
-  public static boolean listens(String address) {
+  public static boolean isListening(String address) {
     try {
       connect(address);
       return true;
@@ -337,14 +346,14 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
   }
 
-  public OperatorFiles operator() {
-    return OperatorFiles.of(layout);
+  public OperatorCredentials operator() {
+    return OperatorCredentials.of(layout);
   }
 
   @Override
   public synchronized void close() {
-    runs.values().forEach(Runs::close);
-    servers.ifPresent(RemoteServers::close);
+    runs.values().forEach(TemporalRunClient::close);
+    servers.ifPresent(RemoteServerClient::close);
     network.ifPresent(NettyNetwork::close);
   }
 }

@@ -1,20 +1,20 @@
 package io.backstay.host.connection;
 
 import io.backstay.client.status.HostReport;
-import io.backstay.device.Tools;
-import io.backstay.host.group.CatalogCopies;
+import io.backstay.device.ProgramRunner;
+import io.backstay.host.group.CatalogCopyFinder;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.backstay.vm.Libvirt;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -32,45 +32,46 @@ import org.slf4j.LoggerFactory;
  * without gateways, it opens no connection and inspects nothing.
  */
 public final class HostReporter {
-  private static final Duration MACHINES_EVERY = Duration.ofMinutes(1);
+  private static final Duration VM_LIST_INTERVAL = Duration.ofMinutes(1);
 
   /** The servers of a new group need a moment to start. */
-  private static final Duration FIRST_AFTER = Duration.ofSeconds(5);
+  private static final Duration INITIAL_DELAY = Duration.ofSeconds(5);
 
   private static final Logger LOG = LoggerFactory.getLogger(HostReporter.class);
 
-  private final Layout layout;
+  private final GroupLayout layout;
   private final boolean isDefaultDirectory;
-  private final Time time;
-  private final Tools tools = new Tools(System.getenv().getOrDefault("PATH", ""));
+  private final Env env;
+  private final ProgramRunner programRunner =
+      new ProgramRunner(System.getenv().getOrDefault("PATH", ""));
   private final Map<String, Thread> sending = new HashMap<>();
 
   /** The gateways that did not receive the last report. */
   private final Set<String> missed = ConcurrentHashMap.newKeySet();
 
-  private Duration pause = FIRST_AFTER;
+  private Duration pause = INITIAL_DELAY;
   private GroupFile lastRead;
   private Optional<GroupConnection> connection = Optional.empty();
   private Optional<PeriodicTask> listing = Optional.empty();
-  private volatile Map<String, String> machines = Map.of();
+  private volatile Map<String, String> vms = Map.of();
 
   /**
    * @param isDefaultDirectory whether commands find the group without {@code --dir}
    */
-  public HostReporter(Layout layout, GroupFile group, boolean isDefaultDirectory, Time time) {
+  public HostReporter(GroupLayout layout, GroupFile group, boolean isDefaultDirectory, Env env) {
     this.lastRead = group;
     this.layout = layout;
     this.isDefaultDirectory = isDefaultDirectory;
-    this.time = time;
+    this.env = env;
   }
 
   /** Returns the running task. The connection stays open until the process exits. */
   public PeriodicTask start() {
-    return new PeriodicTask(time, "report to the gateways", () -> pause, this::report).start();
+    return new PeriodicTask(env, "report to the gateways", () -> pause, this::report).start();
   }
 
   private void report() throws IOException {
-    pause = HostReport.EVERY;
+    pause = HostReport.INTERVAL;
     GroupFile group = currentGroup();
     List<String> gateways = gateways(group);
     sending.keySet().retainAll(gateways);
@@ -81,23 +82,22 @@ public final class HostReporter {
     if (listing.isEmpty())
       listing =
           Optional.of(
-              new PeriodicTask(
-                      time, "list the virtual machines", MACHINES_EVERY, this::listMachines)
+              new PeriodicTask(env, "list the virtual machines", VM_LIST_INTERVAL, this::listVms)
                   .startNow());
     HostReport report =
         new HostReport(
-            group.node(),
+            group.host(),
             layout.directory().toString(),
             isDefaultDirectory,
-            new LocalProbe(layout, group).facts(time.now()),
-            machines);
+            new LocalHostProbe(layout, group).inspect(env.now()),
+            vms);
     Command command = new Command.ReportHost(Bytes.of(Cbor.write(report)));
-    if (connection.isEmpty()) connection = Optional.of(new GroupConnection(layout, time));
-    Servers servers = connection.get().servers(group);
+    if (connection.isEmpty()) connection = Optional.of(new GroupConnection(layout, env));
+    ServerRpc servers = connection.get().servers(group);
     for (String gateway : gateways)
       if (!sending.containsKey(gateway) || !sending.get(gateway).isAlive())
         sending.put(
-            gateway, time.fork("report to " + gateway, () -> send(servers, gateway, command)));
+            gateway, env.fork("report to " + gateway, () -> send(servers, gateway, command)));
   }
 
   /** A damaged group file is itself worth reporting. */
@@ -112,21 +112,24 @@ public final class HostReporter {
 
   /** Uses only local files. The servers keep their copies of the catalog up to date. */
   private List<String> gateways(GroupFile group) throws IOException {
-    Optional<CatalogCopies.Found> copy =
+    Optional<CatalogCopyFinder.StoredCopy> copy =
         group.hosts().isPresent()
-            ? new CatalogCopies(layout, group.group()).newest()
+            ? new CatalogCopyFinder(layout, group.group()).newest()
             : Optional.empty();
-    return copy.map(found -> found.copy().records().servers()).orElse(group.servers()).stream()
+    return copy
+        .map(storedCopy -> storedCopy.copy().records().servers())
+        .orElse(group.servers())
+        .stream()
         .filter(server -> server.role() == Role.GATEWAY)
         .map(ServerRecord::name)
         .toList();
   }
 
-  private void send(Servers servers, String gateway, Command report) {
+  private void send(ServerRpc servers, String gateway, Command report) {
     try {
-      servers.tell(gateway, report);
+      servers.send(gateway, report);
       if (missed.remove(gateway)) LOG.info("{} receives this host's reports", gateway);
-    } catch (IOException | RefusedException e) {
+    } catch (IOException | BackstayException e) {
       if (missed.add(gateway))
         LOG.warn("{} does not receive this host's reports: {}", gateway, e.getMessage());
     } catch (InterruptedException e) {
@@ -134,9 +137,9 @@ public final class HostReporter {
     }
   }
 
-  private void listMachines() {
+  private void listVms() {
     try {
-      if (tools.has(Libvirt.PROGRAM)) machines = new Libvirt(tools).names();
+      if (programRunner.isInstalled(Libvirt.PROGRAM)) vms = new Libvirt(programRunner).vmNames();
     } catch (IOException e) {
       LOG.debug("libvirt does not list its machines: {}", e.getMessage());
     }

@@ -1,12 +1,12 @@
 package io.backstay.host.connection;
 
-import io.backstay.client.status.HostFacts;
+import io.backstay.client.status.HostInfo;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.ServerDirectory;
-import io.backstay.host.supervisor.LostCatalog;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.supervisor.CatalogLossHandler;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,37 +19,41 @@ import java.util.Optional;
 public final class LostServers {
 
   private final String catalog;
-  private final Map<String, HostFacts.Missing> missing = new LinkedHashMap<>();
+  private final Map<String, HostInfo.MissingFiles> missingDirectories = new LinkedHashMap<>();
   private final List<String> names = new ArrayList<>();
 
   private LostServers(String catalog) {
     this.catalog = catalog;
   }
 
-  public static LostServers find(Layout layout, GroupFile group) throws IOException {
-    LostServers lost = new LostServers(group.ownNode().orElseGet(group::catalog).name());
-    Optional<LostCatalog.Lost> files = new LostCatalog(layout, group).look();
+  public static LostServers find(GroupLayout layout, GroupFile group) throws IOException {
+    LostServers lost = new LostServers(group.localNode().orElseGet(group::firstCatalogNode).name());
+    Optional<CatalogLossHandler.Loss> files = new CatalogLossHandler(layout, group).detectLoss();
     if (files.isPresent()) {
       boolean isUnsupported = files.get().hasUnsupportedFormat();
-      boolean isElsewhere = isUnsupported || new ServerDirectory(layout, lost.catalog).wasMounted();
-      lost.missing.put(
-          lost.catalog, new HostFacts.Missing(files.get().why(), isElsewhere, files.get().isOld()));
+      boolean isRemote =
+          isUnsupported || new ServerDirectoryCheck(layout, lost.catalog).wasMounted();
+      lost.missingDirectories.put(
+          lost.catalog,
+          new HostInfo.MissingFiles(files.get().reason(), isRemote, files.get().isStale()));
       if (!isUnsupported) lost.names.add(lost.catalog);
     }
     for (ServerRecord server : group.servers()) {
-      if (lost.missing.containsKey(server.name()) || !ServerDirectory.isOf(server.role())) continue;
-      ServerDirectory directory = new ServerDirectory(layout, server.name());
-      Optional<Refusal> why = directory.look();
-      if (why.isEmpty()) continue;
-      boolean isElsewhere =
-          why.get().code() == RefusalCode.ALREADY_RUNNING
-              || why.get().code() == RefusalCode.UNSUPPORTED
+      if (lost.missingDirectories.containsKey(server.name())
+          || !ServerDirectoryCheck.appliesTo(server.role())) continue;
+      ServerDirectoryCheck directory = new ServerDirectoryCheck(layout, server.name());
+      Optional<ErrorInfo> reason = directory.check();
+      if (reason.isEmpty()) continue;
+      boolean isRemote =
+          reason.get().code() == ErrorCode.ALREADY_RUNNING
+              || reason.get().code() == ErrorCode.UNSUPPORTED
               || directory.wasMounted()
-              || isExchanged(layout, group, server.name());
-      if (!isElsewhere) lost.names.add(server.name());
+              || isSwapped(layout, group, server.name());
+      if (!isRemote) lost.names.add(server.name());
       // A running catalog still has the deleted files open.
       if (!server.name().equals(lost.catalog))
-        lost.missing.put(server.name(), new HostFacts.Missing(why.get(), isElsewhere, false));
+        lost.missingDirectories.put(
+            server.name(), new HostInfo.MissingFiles(reason.get(), isRemote, false));
     }
     return lost;
   }
@@ -58,15 +62,15 @@ public final class LostServers {
    * Whether the directory holds files that another server is missing, for example because two disks
    * were swapped. If that server still has its own files, these are just a copy.
    */
-  private static boolean isExchanged(Layout layout, GroupFile group, String server)
+  private static boolean isSwapped(GroupLayout layout, GroupFile group, String server)
       throws IOException {
-    Optional<String> owner = new ServerDirectory(layout, server).otherOwner();
+    Optional<String> owner = new ServerDirectoryCheck(layout, server).otherOwner();
     if (owner.isEmpty()) return false;
     boolean isOfGroup =
         group.servers().stream().anyMatch(other -> other.name().equals(owner.get()));
     return !isOfGroup
         || owner.get().equals(server)
-        || new ServerDirectory(layout, owner.get()).look().isPresent();
+        || new ServerDirectoryCheck(layout, owner.get()).check().isPresent();
   }
 
   /** The servers whose files are gone, not just on an unmounted disk. */
@@ -74,7 +78,7 @@ public final class LostServers {
     return List.copyOf(names);
   }
 
-  Map<String, HostFacts.Missing> missing() {
-    return Map.copyOf(missing);
+  Map<String, HostInfo.MissingFiles> missingDirectories() {
+    return Map.copyOf(missingDirectories);
   }
 }

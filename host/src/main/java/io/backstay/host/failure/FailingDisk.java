@@ -2,9 +2,9 @@ package io.backstay.host.failure;
 
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Devices;
+import io.backstay.seam.DeviceProvider;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Mounts;
+import io.backstay.seam.PoolMounts;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -25,59 +25,61 @@ public record FailingDisk(Path directory, BooleanSupplier fails) {
   private static final List<Class<?>> WRAPPED =
       List.of(Directory.class, BlockDevice.class, AppendFile.class);
 
-  private interface Call {
-    Object make(Method method, Object[] arguments) throws Throwable;
+  private interface Invocation {
+    Object invoke(Method method, Object[] arguments) throws Throwable;
   }
 
-  public Directory over(Directory real) {
+  public Directory wrap(Directory real) {
     return (Directory)
-        proxy(Directory.class, (method, arguments) -> failing(real, method, arguments));
+        proxy(Directory.class, (method, arguments) -> invokeOrFail(real, method, arguments));
   }
 
-  public Devices over(Devices real) {
-    return (Devices)
+  public DeviceProvider wrap(DeviceProvider real) {
+    return (DeviceProvider)
         proxy(
-            Devices.class,
+            DeviceProvider.class,
             (method, arguments) ->
-                isHere(arguments)
-                    ? failing(real, method, arguments)
+                isOnDisk(arguments)
+                    ? invokeOrFail(real, method, arguments)
                     : invoke(real, method, arguments));
   }
 
   /** The disks of a pool. Each one fails while its mount point matches the predicate. */
-  static Mounts over(Mounts real, Predicate<String> fails) {
-    return (Mounts)
+  static PoolMounts wrap(PoolMounts real, Predicate<String> fails) {
+    return (PoolMounts)
         proxy(
-            Mounts.class,
+            PoolMounts.class,
             (method, arguments) ->
                 arguments != null && arguments[0] instanceof String path
                     ? new FailingDisk(Path.of(path), () -> fails.test(path))
-                        .failing(real, method, arguments)
+                        .invokeOrFail(real, method, arguments)
                     : invoke(real, method, arguments));
   }
 
-  /** For {@link Devices}, the first argument is the path. */
-  private boolean isHere(Object... arguments) {
+  /** For {@link DeviceProvider}, the first argument is the path. */
+  private boolean isOnDisk(Object... arguments) {
     return arguments != null
         && arguments[0] instanceof String path
         && Path.of(path).startsWith(directory);
   }
 
-  private Object failing(Object real, Method method, Object... arguments) throws Throwable {
+  private Object invokeOrFail(Object real, Method method, Object... arguments) throws Throwable {
     boolean mayFail = List.of(method.getExceptionTypes()).contains(IOException.class);
     // Never fail close(), so that file descriptors are always released.
     if (mayFail && !method.getName().equals("close") && fails.getAsBoolean())
       throw new IOException(
           "%s: Input/output error (%s; simulated)"
               .formatted(
-                  real instanceof Devices || real instanceof Mounts ? arguments[0] : real,
+                  real instanceof DeviceProvider || real instanceof PoolMounts
+                      ? arguments[0]
+                      : real,
                   method.getName()));
     Object result = invoke(real, method, arguments);
     if (result instanceof Optional<?> some && some.orElse(null) instanceof Directory found)
-      return Optional.of(over(found));
+      return Optional.of(wrap(found));
     Class<?> type = method.getReturnType();
     return WRAPPED.contains(type)
-        ? proxy(type, (value, given) -> failing(result, value, given))
+        ? proxy(type, (value, given) -> invokeOrFail(result, value, given))
         : result;
   }
 
@@ -89,10 +91,10 @@ public record FailingDisk(Path directory, BooleanSupplier fails) {
     }
   }
 
-  private static Object proxy(Class<?> type, Call call) {
+  private static Object proxy(Class<?> type, Invocation invocation) {
     return Proxy.newProxyInstance(
         type.getClassLoader(),
         new Class<?>[] {type},
-        (_, method, arguments) -> call.make(method, arguments));
+        (_, method, arguments) -> invocation.invoke(method, arguments));
   }
 }

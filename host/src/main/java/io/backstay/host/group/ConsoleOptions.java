@@ -1,9 +1,9 @@
 package io.backstay.host.group;
 
 import io.backstay.authority.WebCertificate;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import java.io.IOException;
@@ -51,13 +51,13 @@ public record ConsoleOptions(
    *
    * @param gateways how many gateways this host will have
    * @param current the addresses of the existing gateways
-   * @throws RefusedException {@code bad-input} if the console could not be served like this
+   * @throws BackstayException {@code bad-input} if the console could not be served like this
    */
   public void requireUsable(int gateways, List<WebAddress> current, Instant now)
-      throws RefusedException {
+      throws BackstayException {
     if (isEmpty()) return;
     if (gateways == 0)
-      throw refused(
+      throw invalidOptionError(
           "this host has no gateway",
           "add one with 'backstay up --gateways 1', or for a joined host with 'backstay host invite HOST --gateways 1'");
     for (int i = 0; i < gateways; i++) {
@@ -69,41 +69,42 @@ public record ConsoleOptions(
   }
 
   private static void requireCertificate(WebAddress.Tls files, Instant now)
-      throws RefusedException {
+      throws BackstayException {
     String next =
         "specify a valid certificate chain and its key with --console-cert and --console-key";
     try {
-      Instant end = WebCertificate.read(files).end();
+      Instant end = WebCertificate.read(files).expiry();
       if (end.isBefore(now))
-        throw refused("%s expired at %s".formatted(files.certificateFile(), end), next);
+        throw invalidOptionError("%s expired at %s".formatted(files.certificateFile(), end), next);
     } catch (IOException e) {
-      throw refused(e.getMessage(), next);
+      throw invalidOptionError(e.getMessage(), next);
     }
   }
 
   private static void requireAddress(WebAddress web, List<WebAddress> current)
-      throws RefusedException {
-    int port = GroupFile.port(web.listen());
+      throws BackstayException {
+    int port = GroupFile.parsePort(web.listen());
     String next = "choose another address with --console-listen";
-    if (port < 1 || port > PORT_MAX) throw refused(port + " is not a port", next);
+    if (port < 1 || port > PORT_MAX) throw invalidOptionError(port + " is not a port", next);
     // The port may be in use by the gateway itself.
-    boolean isOwn = current.stream().anyMatch(one -> GroupFile.port(one.listen()) == port);
+    boolean isOwn = current.stream().anyMatch(one -> GroupFile.parsePort(one.listen()) == port);
     try (ServerSocket socket = new ServerSocket()) {
       InetAddress host = InetAddress.getByName(ServerRecord.hostOf(web.listen()));
       if (host.isAnyLocalAddress() && web.url().isEmpty())
-        throw refused(
+        throw invalidOptionError(
             "browsers cannot open " + web.origin(),
             "specify the address that they use: --console-url https://NAME:" + port);
       socket.setReuseAddress(true);
       socket.bind(new InetSocketAddress(host, isOwn ? 0 : port));
     } catch (IOException e) {
-      throw refused("cannot listen on %s: %s".formatted(web.listen(), e.getMessage()), next);
+      throw invalidOptionError(
+          "cannot listen on %s: %s".formatted(web.listen(), e.getMessage()), next);
     }
   }
 
-  private static RefusedException refused(String found, String next) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "the console cannot be served with these options")
+  private static BackstayException invalidOptionError(String found, String next) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "the console cannot be served with these options")
             .attempted("set the console's address")
             .found(found)
             .next(next));
@@ -126,7 +127,7 @@ public record ConsoleOptions(
             url.or(current::url).filter(one -> !one.equals(NONE)),
             certificate.isPresent() ? tls : current.tls());
     if (listen.isEmpty()) return first;
-    String port = ":" + (GroupFile.port(first.listen()) + index);
+    String port = ":" + (GroupFile.parsePort(first.listen()) + index);
     return new WebAddress(first.listen().replaceFirst(":\\d+$", port), first.url(), first.tls());
   }
 

@@ -1,8 +1,8 @@
 package io.backstay.host.group;
 
-import io.backstay.device.SmallFile;
+import io.backstay.device.AtomicFiles;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.Crashes;
+import io.backstay.wire.CrashSeries;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -19,29 +19,31 @@ import java.util.Optional;
  * writes the files. All servers can read them, whichever user they run as, and report the crashes
  * to other hosts.
  */
-public record CrashLog(Layout layout) {
-  public void add(Crashes crash) throws IOException {
-    Files.createDirectories(layout.crashes());
-    Files.setPosixFilePermissions(layout.crashes(), PosixFilePermissions.fromString("rwxr-xr-x"));
+public record CrashLog(GroupLayout layout) {
+  public void add(CrashSeries crash) throws IOException {
+    Files.createDirectories(layout.crashesDirectory());
+    Files.setPosixFilePermissions(
+        layout.crashesDirectory(), PosixFilePermissions.fromString("rwxr-xr-x"));
     Path file = file(crash.server());
-    Crashes series = read(file).map(before -> before.then(crash)).orElse(crash);
-    SmallFile.replace(file, Cbor.json().writeValueAsBytes(series));
+    CrashSeries series = read(file).map(before -> before.append(crash)).orElse(crash);
+    AtomicFiles.replace(file, Cbor.jsonMapper().writeValueAsBytes(series));
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
   }
 
   /** The crash series that are still active, by process name. Unreadable files are skipped. */
-  public List<Crashes> all(Instant now) {
-    List<Crashes> all = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(layout.crashes(), "*.json")) {
-      for (Path file : files) read(file).filter(value -> !value.isOver(now)).ifPresent(all::add);
+  public List<CrashSeries> activeAt(Instant now) {
+    List<CrashSeries> all = new ArrayList<>();
+    try (DirectoryStream<Path> files =
+        Files.newDirectoryStream(layout.crashesDirectory(), "*.json")) {
+      for (Path file : files) read(file).filter(value -> !value.hasEnded(now)).ifPresent(all::add);
     } catch (IOException e) {
       return List.of(); // The directory does not exist until the first crash.
     }
-    all.sort(Comparator.comparing(Crashes::server));
+    all.sort(Comparator.comparing(CrashSeries::server));
     return all;
   }
 
-  public void forget(String process) {
+  public void clear(String process) {
     try {
       Files.deleteIfExists(file(process));
     } catch (IOException e) {
@@ -50,12 +52,13 @@ public record CrashLog(Layout layout) {
   }
 
   private Path file(String process) {
-    return layout.crashes().resolve(process + ".json");
+    return layout.crashesDirectory().resolve(process + ".json");
   }
 
-  private static Optional<Crashes> read(Path file) {
+  private static Optional<CrashSeries> read(Path file) {
     try {
-      return Optional.ofNullable(Cbor.json().readValue(SmallFile.read(file), Crashes.class));
+      return Optional.ofNullable(
+          Cbor.jsonMapper().readValue(AtomicFiles.read(file), CrashSeries.class));
     } catch (IOException e) {
       return Optional.empty();
     }

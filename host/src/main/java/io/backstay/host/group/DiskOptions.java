@@ -1,6 +1,6 @@
 package io.backstay.host.group;
 
-import io.backstay.model.PoolScheme;
+import io.backstay.model.ErasureScheme;
 import java.util.List;
 import java.util.Optional;
 
@@ -9,14 +9,14 @@ import java.util.Optional;
  *
  * @param scheme empty for the default, or for what an existing pool has
  */
-public record DiskOptions(List<Given> disks, Optional<PoolScheme> scheme) {
+public record DiskOptions(List<DiskArgument> disks, Optional<ErasureScheme> scheme) {
   public static final DiskOptions NONE = new DiskOptions(List.of(), Optional.empty());
 
   /**
    * @param archive empty if the command creates only one
    * @param path an absolute mount point
    */
-  public record Given(Optional<String> archive, String path) {}
+  public record DiskArgument(Optional<String> archive, String path) {}
 
   public DiskOptions {
     disks = List.copyOf(disks);

@@ -1,10 +1,10 @@
 package io.backstay.host.group;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.device.SmallFile;
-import io.backstay.model.RefusedException;
+import io.backstay.device.AtomicFiles;
+import io.backstay.model.BackstayException;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.server.OperatorKeys;
+import io.backstay.server.OperatorKeyStore;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,7 +26,7 @@ import java.util.List;
  * layout. The gateway's own directory and its log are there too; the group's directory links to
  * them.
  */
-record GatewayUser(Layout layout) {
+record GatewayUser(GroupLayout layout) {
   static final String NAME = "backstay-gateway";
 
   private static final Path HOME = Path.of("/var/lib", NAME);
@@ -34,23 +34,23 @@ record GatewayUser(Layout layout) {
   private static final int COPY_BYTES_MAX = 1 << 20;
 
   /** Whether the server is a gateway that runs as this user. */
-  boolean runs(String server) {
-    return isLink(layout.ownLogs(server), copies().ownLogs(server));
+  boolean runsServer(String server) {
+    return isLink(layout.serverLogDirectory(server), copies().serverLogDirectory(server));
   }
 
   /** Whether a gateway could have forged the files in this server's directory (rule W15). */
   boolean owns(Path serverDirectory) {
     String server = serverDirectory.getFileName().toString();
-    return runs(server) || isLink(serverDirectory, copies().serverDirectory(server));
+    return runsServer(server) || isLink(serverDirectory, copies().serverDirectory(server));
   }
 
   /** The directory that the server's process reads. */
-  Layout seenBy(String server) {
-    return runs(server) ? copies() : layout;
+  GroupLayout layoutFor(String server) {
+    return runsServer(server) ? copies() : layout;
   }
 
-  Layout copies() {
-    return new Layout(HOME.resolve(layout.directory().getFileName()));
+  GroupLayout copies() {
+    return new GroupLayout(HOME.resolve(layout.directory().getFileName()));
   }
 
   private static boolean isLink(Path link, Path target) {
@@ -61,80 +61,81 @@ record GatewayUser(Layout layout) {
     }
   }
 
-  /** Makes {@link #runs} true for the gateway. */
+  /** Makes {@link #runsServer} true for the gateway. */
   void adopt(String gateway) throws IOException {
-    if (runs(gateway)) return;
-    remove(layout.ownLogs(gateway));
-    Files.createSymbolicLink(layout.ownLogs(gateway), copies().ownLogs(gateway));
+    if (runsServer(gateway)) return;
+    remove(layout.serverLogDirectory(gateway));
+    Files.createSymbolicLink(
+        layout.serverLogDirectory(gateway), copies().serverLogDirectory(gateway));
   }
 
   /** Creates whatever the gateway needs to start. */
   void prepare(String gateway) throws IOException {
-    Layout copies = copies();
+    GroupLayout copies = copies();
     Path directory = copies.serverDirectory(gateway);
-    Path logs = copies.ownLogs(gateway);
+    Path logs = copies.serverLogDirectory(gateway);
     for (Path entered :
         List.of(
             HOME,
             copies.directory(),
-            copies.authority(),
-            copies.config(gateway).getParent(),
-            copies.servers(),
+            copies.caDirectory(),
+            copies.configFile(gateway).getParent(),
+            copies.serversDirectory(),
             logs.getParent())) share(entered, ServerUser.ENTERED);
-    share(copies.certificates(), ServerUser.SHARED);
+    share(copies.certificatesDirectory(), ServerUser.SHARED);
     Path original = layout.serverDirectory(gateway);
     if (!isLink(original, directory)) {
       // Anything found here is left over from an earlier group.
       remove(directory);
-      Path operators = original.resolve(OperatorKeys.FILE);
+      Path operators = original.resolve(OperatorKeyStore.FILE);
       Files.createDirectory(directory);
       if (Files.exists(operators))
-        SmallFile.replace(directory.resolve(OperatorKeys.FILE), SmallFile.read(operators));
+        AtomicFiles.replace(directory.resolve(OperatorKeyStore.FILE), AtomicFiles.read(operators));
       remove(original);
       Files.createSymbolicLink(original, directory);
     }
     for (Path own : List.of(directory, logs))
       ServerUser.setMode(Files.createDirectories(own), ServerUser.OWNER_ONLY);
-    ServerUser.give(NAME, List.of(directory, logs));
-    refresh(gateway);
+    ServerUser.chown(NAME, List.of(directory, logs));
+    refreshCopies(gateway);
   }
 
   /** Updates the copies, because certificates are renewed while the gateway is running. */
-  void refresh(String gateway) throws IOException {
-    Layout copies = copies();
-    Path ca = layout.authority().resolve("ca.crt");
-    Path certificate = layout.certificates().resolve(gateway + ".crt");
-    Path key = layout.certificates().resolve(gateway + ".key");
-    takeRenewed(copyOf(certificate), certificate, ca);
+  void refreshCopies(String gateway) throws IOException {
+    GroupLayout copies = copies();
+    Path ca = layout.caDirectory().resolve("ca.crt");
+    Path certificate = layout.certificatesDirectory().resolve(gateway + ".crt");
+    Path key = layout.certificatesDirectory().resolve(gateway + ".key");
+    importRenewed(copyOf(certificate), certificate, ca);
     ObjectNode config =
-        (ObjectNode) Cbor.json().readTree(Files.readAllBytes(layout.config(gateway)));
+        (ObjectNode) Cbor.jsonMapper().readTree(Files.readAllBytes(layout.configFile(gateway)));
     config.put("directory", copies.serverDirectory(gateway).toString());
     config.put("caFile", write(copyOf(ca), Files.readAllBytes(ca)));
-    config.put("certificateFile", write(copyOf(certificate), SmallFile.read(certificate)));
-    config.put("keyFile", write(copyOf(key), SmallFile.read(key)));
+    config.put("certificateFile", write(copyOf(certificate), AtomicFiles.read(certificate)));
+    config.put("keyFile", write(copyOf(key), AtomicFiles.read(key)));
     // The administrator's TLS key is usually readable only by root.
     if (config.path("web").path("tls") instanceof ObjectNode tls)
       for (String field : List.of("certificateFile", "keyFile")) {
         Path copy =
             copies
-                .config(gateway)
+                .configFile(gateway)
                 .resolveSibling("%s-console-%s.pem".formatted(gateway, field.replace("File", "")));
         Path original = Path.of(tls.path(field).asText());
         // If the file is gone, the gateway reports that itself.
         if (Files.isReadable(original)) tls.put(field, write(copy, Files.readAllBytes(original)));
       }
     write(
-        copies.config(gateway),
-        Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
+        copies.configFile(gateway),
+        Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 
   /** On a joined host, the gateway itself receives its renewed certificate (rule N5). */
-  private static void takeRenewed(Path copy, Path original, Path ca) throws IOException {
+  private static void importRenewed(Path copy, Path original, Path ca) throws IOException {
     byte[] renewed = content(copy);
-    if (renewed.length == 0 || Arrays.equals(renewed, SmallFile.read(original))) return;
+    if (renewed.length == 0 || Arrays.equals(renewed, AtomicFiles.read(original))) return;
     try {
-      CertificateFiles.renew(original, ca, renewed);
-    } catch (RefusedException | IOException e) {
+      CertificateFiles.installRenewed(original, ca, renewed);
+    } catch (BackstayException | IOException e) {
       // The copy is older than the original, or forged. Either way it is replaced.
     }
   }
@@ -157,7 +158,7 @@ record GatewayUser(Layout layout) {
   }
 
   private static String write(Path copy, byte[] content) throws IOException {
-    if (!Arrays.equals(content(copy), content)) SmallFile.replace(copy, content);
+    if (!Arrays.equals(content(copy), content)) AtomicFiles.replace(copy, content);
     UserPrincipal user =
         copy.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(NAME);
     Files.getFileAttributeView(copy, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)

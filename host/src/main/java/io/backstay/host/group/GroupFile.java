@@ -3,10 +3,10 @@ package io.backstay.host.group;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.device.SmallFile;
+import io.backstay.device.AtomicFiles;
 import io.backstay.model.ActiveHost;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.UnsupportedFormatException;
@@ -36,7 +36,7 @@ import java.util.stream.Stream;
  * @param format format version of the group's directory, including the files that have no version
  *     of their own
  * @param group id of the group; part of every certificate
- * @param node name of this host in the group
+ * @param host name of this host in the group
  * @param servers catalog, storages, proxies, archives, workers, gateways, in the order in which
  *     they are started
  * @param removed names of servers that left the group, or are about to leave it (rule R9). These
@@ -48,13 +48,13 @@ import java.util.stream.Stream;
 public record GroupFile(
     int format,
     String group,
-    String node,
+    String host,
     Instant made,
-    TemporalPlace temporal,
+    TemporalEndpoint temporal,
     List<ServerRecord> servers,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Set<String> removed,
     boolean test,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<HostNetworkConfig> hosts,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, WebAddress> consoles) {
   public static final int FORMAT = 2;
   public static final String LOOPBACK = "127.0.0.1:";
@@ -73,7 +73,7 @@ public record GroupFile(
    * @param payloadKey secret of the {@link io.backstay.worker.PayloadKey}; empty if the cluster is
    *     allowed to read inputs and results
    */
-  public record TemporalPlace(
+  public record TemporalEndpoint(
       String address,
       String uiUrl,
       String namespace,
@@ -81,7 +81,7 @@ public record GroupFile(
       boolean closed,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> cluster,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
-    public TemporalPlace {
+    public TemporalEndpoint {
       Objects.requireNonNull(address, "address");
       Objects.requireNonNull(uiUrl, "uiUrl");
       Objects.requireNonNull(namespace, "namespace");
@@ -89,12 +89,12 @@ public record GroupFile(
       payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
     }
 
-    public TemporalPlace(
+    public TemporalEndpoint(
         String address, String uiUrl, String namespace, boolean embedded, boolean closed) {
       this(address, uiUrl, namespace, embedded, closed, Optional.empty(), Optional.empty());
     }
 
-    public TemporalPlace(String address, String uiUrl, String namespace, boolean embedded) {
+    public TemporalEndpoint(String address, String uiUrl, String namespace, boolean embedded) {
       this(address, uiUrl, namespace, embedded, embedded);
     }
 
@@ -111,36 +111,39 @@ public record GroupFile(
       return closed && cluster.isEmpty();
     }
 
-    TemporalPlace announced(Hosts hosts) {
-      return embedded ? new TemporalPlace(hosts.at(port(address)), uiUrl, namespace, true) : this;
+    TemporalEndpoint withAnnouncedAddress(HostNetworkConfig hosts) {
+      return embedded
+          ? new TemporalEndpoint(hosts.addressWithPort(parsePort(address)), uiUrl, namespace, true)
+          : this;
     }
 
     /** This Temporal server as seen from a host that does not run it. */
-    public TemporalPlace elsewhere() {
-      return new TemporalPlace(address, "", namespace, false, closed, cluster, payloadKey);
+    public TemporalEndpoint forRemoteHost() {
+      return new TemporalEndpoint(address, "", namespace, false, closed, cluster, payloadKey);
     }
 
     /** This Temporal server at another address. */
-    public TemporalPlace at(String newAddress) {
-      return new TemporalPlace(newAddress, uiUrl, namespace, embedded, closed, cluster, payloadKey);
+    public TemporalEndpoint withAddress(String newAddress) {
+      return new TemporalEndpoint(
+          newAddress, uiUrl, namespace, embedded, closed, cluster, payloadKey);
     }
 
     /** See {@link ActiveHost#external}. */
-    public Optional<String> external() {
+    public Optional<String> externalAddress() {
       return hasOwnCertificate()
           ? Optional.empty()
-          : Optional.of(ActiveHost.place(address, namespace));
+          : Optional.of(ActiveHost.externalTemporalId(address, namespace));
     }
 
     /** Describes a second Temporal server that runs alongside this one, without a web UI. */
-    public TemporalPlace at(int port) {
-      return new TemporalPlace(LOOPBACK + port, "", namespace, true);
+    public TemporalEndpoint withAddress(int port) {
+      return new TemporalEndpoint(LOOPBACK + port, "", namespace, true);
     }
   }
 
   public GroupFile {
-    Names.require("group", group);
-    Names.require("node", node);
+    Names.requireValid("group", group);
+    Names.requireValid("host", host);
     Objects.requireNonNull(made, "made");
     Objects.requireNonNull(temporal, "temporal");
     servers = List.copyOf(servers);
@@ -159,17 +162,19 @@ public record GroupFile(
   }
 
   /** The first host's catalog node, which may be on this host or another. */
-  public ServerRecord catalog() {
-    return hosts.flatMap(Hosts::catalog).orElseGet(() -> servers(Role.CATALOG).getFirst());
+  public ServerRecord firstCatalogNode() {
+    return hosts
+        .flatMap(HostNetworkConfig::catalog)
+        .orElseGet(() -> servers(Role.CATALOG).getFirst());
   }
 
   /** This host's catalog node, if it has one. */
-  public Optional<ServerRecord> ownNode() {
+  public Optional<ServerRecord> localNode() {
     return servers(Role.CATALOG).stream().findFirst();
   }
 
   /** Whether this is an operator's own host, which has keys but no servers (rule N4). */
-  public boolean isOfOperator() {
+  public boolean isOperatorHost() {
     return servers.isEmpty();
   }
 
@@ -178,23 +183,28 @@ public record GroupFile(
    * It always has a catalog node. It is where the group was created, unless 'kit restore' has moved
    * that role.
    */
-  public boolean isOfFirstHost() {
-    return hosts.flatMap(Hosts::catalog).isEmpty();
+  public boolean isFirstHost() {
+    return hosts.flatMap(HostNetworkConfig::catalog).isEmpty();
   }
 
   /**
    * The file for a joining host.
    *
    * @param group id of the group
-   * @param node name of the host
+   * @param host name of the host
    * @param temporal the first host's Temporal server
    */
-  public static GroupFile joined(
-      String group, String node, Instant now, TemporalPlace temporal, boolean test, Hosts hosts) {
+  public static GroupFile forJoiningHost(
+      String group,
+      String host,
+      Instant now,
+      TemporalEndpoint temporal,
+      boolean test,
+      HostNetworkConfig hosts) {
     return new GroupFile(
         FORMAT,
         group,
-        node,
+        host,
         now,
         temporal,
         List.of(),
@@ -205,12 +215,14 @@ public record GroupFile(
   }
 
   /** The group file after a joined host takes over from the first host. Keeps names and ports. */
-  public GroupFile on(GroupFile joined) throws RefusedException {
-    Hosts theirs = joined.hosts().orElseThrow();
-    Hosts mine = hosts.orElseThrow();
+  public GroupFile takenOverBy(GroupFile joined) throws BackstayException {
+    HostNetworkConfig theirs = joined.hosts().orElseThrow();
+    HostNetworkConfig mine = hosts.orElseThrow();
     Set<String> given = new TreeSet<>(mine.given());
     joined.servers().forEach(server -> given.remove(server.name()));
-    Hosts now = Hosts.first(theirs.address(), theirs.listen(), mine.invitationPort()).giving(given);
+    HostNetworkConfig now =
+        HostNetworkConfig.forFirstHost(theirs.address(), theirs.listen(), mine.invitationPort())
+            .withAssignedNames(given);
     List<ServerRecord> all =
         Stream.concat(
                 servers.stream()
@@ -218,18 +230,19 @@ public record GroupFile(
                         new ServerRecord(
                             server.name(),
                             server.role(),
-                            joined.node(),
-                            now.at(port(server.address())),
+                            joined.host(),
+                            now.addressWithPort(parsePort(server.address())),
                             server.metricsAddress())),
                 joined.servers().stream())
-            .sorted(Comparator.comparingInt(server -> Roster.ROLES.indexOf(server.role())))
+            .sorted(
+                Comparator.comparingInt(server -> ServerNameAllocator.ROLES.indexOf(server.role())))
             .toList();
     return new GroupFile(
         format,
         group,
-        joined.node(),
+        joined.host(),
         made,
-        temporal.announced(now),
+        temporal.withAnnouncedAddress(now),
         all,
         removed,
         test,
@@ -239,8 +252,8 @@ public record GroupFile(
   }
 
   /** This host's group file when the first host is that of this node (rules N6, C16). */
-  public GroupFile following(ServerRecord firstNode) {
-    return with(hosts.orElseThrow().following(firstNode));
+  public GroupFile withFirstNode(ServerRecord firstNode) {
+    return with(hosts.orElseThrow().withCatalog(firstNode));
   }
 
   /**
@@ -249,19 +262,20 @@ public record GroupFile(
    * @param former the previous first host's file
    * @param others names of the servers on other hosts
    */
-  public GroupFile succeeding(GroupFile former, Set<String> others) throws RefusedException {
-    Hosts own = hosts.orElseThrow();
-    Set<String> given = new TreeSet<>(former.taken());
+  public GroupFile asSuccessorOf(GroupFile former, Set<String> others) throws BackstayException {
+    HostNetworkConfig own = hosts.orElseThrow();
+    Set<String> given = new TreeSet<>(former.reservedNames());
     given.addAll(others);
     former.servers.forEach(server -> given.add(server.name()));
     servers.forEach(server -> given.remove(server.name()));
     return with(
-        Hosts.first(own.address(), own.listen(), former.hosts.orElseThrow().invitationPort())
-            .giving(given));
+        HostNetworkConfig.forFirstHost(
+                own.address(), own.listen(), former.hosts.orElseThrow().invitationPort())
+            .withAssignedNames(given));
   }
 
   /** A copy with the given host name; all servers get the announced address. */
-  GroupFile at(String name) {
+  GroupFile withHostName(String name) {
     List<ServerRecord> moved =
         servers.stream()
             .map(server ->
@@ -269,7 +283,7 @@ public record GroupFile(
                         server.name(),
                         server.role(),
                         name,
-                        hosts.orElseThrow().at(port(server.address())),
+                        hosts.orElseThrow().addressWithPort(parsePort(server.address())),
                         server.metricsAddress())
                     .withLabels(server.labels()))
             .toList();
@@ -277,45 +291,45 @@ public record GroupFile(
         format, group, name, made, temporal, moved, removed, test, hosts, consoles);
   }
 
-  public GroupFile with(TemporalPlace place) {
-    return new GroupFile(format, group, node, made, place, servers, removed, test, hosts, consoles);
+  public GroupFile with(TemporalEndpoint place) {
+    return new GroupFile(format, group, host, made, place, servers, removed, test, hosts, consoles);
   }
 
   /** A copy with the given servers. */
   public GroupFile with(List<ServerRecord> newServers) {
     return new GroupFile(
-        format, group, node, made, temporal, newServers, removed, test, hosts, consoles);
+        format, group, host, made, temporal, newServers, removed, test, hosts, consoles);
   }
 
   /**
    * A copy with the server marked as removed. The server stays listed until the catalog drops it.
    */
-  public GroupFile removing(String server) {
+  public GroupFile withRemoved(String server) {
     Set<String> names = new TreeSet<>(removed);
     names.add(server);
     return new GroupFile(
-        format, group, node, made, temporal, servers, names, test, hosts, consoles);
+        format, group, host, made, temporal, servers, names, test, hosts, consoles);
   }
 
-  public GroupFile with(Hosts hosts) {
+  public GroupFile with(HostNetworkConfig hosts) {
     return new GroupFile(
-        format, group, node, made, temporal, servers, removed, test, Optional.of(hosts), consoles);
+        format, group, host, made, temporal, servers, removed, test, Optional.of(hosts), consoles);
   }
 
   public GroupFile withConsoles(Map<String, WebAddress> newConsoles) {
     return new GroupFile(
-        format, group, node, made, temporal, servers, removed, test, hosts, newConsoles);
+        format, group, host, made, temporal, servers, removed, test, hosts, newConsoles);
   }
 
   /** Names that must not be assigned to new servers. */
-  public Set<String> taken() {
+  public Set<String> reservedNames() {
     Set<String> names = new TreeSet<>(removed);
     hosts.ifPresent(known -> names.addAll(known.given()));
     return names;
   }
 
   /** Whether this host runs the named server. */
-  public boolean has(String server) {
+  public boolean hasServer(String server) {
     return servers.stream().anyMatch(one -> one.name().equals(server));
   }
 
@@ -330,12 +344,12 @@ public record GroupFile(
             .map(port -> Integer.parseInt(port.group(1)))
             .collect(Collectors.toCollection(TreeSet::new));
     hosts.ifPresent(known -> ports.add(known.invitationPort()));
-    consoles.values().forEach(console -> ports.add(port(console.listen())));
+    consoles.values().forEach(console -> ports.add(parsePort(console.listen())));
     return ports;
   }
 
   /** The port in "127.0.0.1:20111" or a URL. */
-  public static int port(String address) {
+  public static int parsePort(String address) {
     Matcher port = PORT.matcher(address);
     if (!port.find()) throw new IllegalArgumentException(address + " has no port");
     return Integer.parseInt(port.group(1));
@@ -346,28 +360,29 @@ public record GroupFile(
    * @throws DamagedGroupException if the file is damaged
    * @throws UnsupportedFormatException if another release wrote the file
    */
-  public static GroupFile read(Layout layout) throws IOException {
+  public static GroupFile read(GroupLayout layout) throws IOException {
     try {
       byte[] content = Files.readAllBytes(layout.groupFile());
       // The version comes first, because another format would fail to decode and look damaged.
-      JsonNode format = Cbor.json().readTree(content).path("format");
+      JsonNode format = Cbor.jsonMapper().readTree(content).path("format");
       if (format.isInt() && format.intValue() != FORMAT)
         throw new UnsupportedFormatException(
             layout.groupFile().toString(), format.intValue(), FORMAT);
-      return Cbor.json().readValue(content, GroupFile.class);
+      return Cbor.jsonMapper().readValue(content, GroupFile.class);
     } catch (JsonProcessingException e) {
       throw new DamagedGroupException(
           "%s cannot be read: %s".formatted(layout.groupFile(), e.getOriginalMessage()), e);
     }
   }
 
-  public void write(Layout layout) throws IOException {
-    SmallFile.replace(
-        layout.groupFile(), Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(this));
+  public void write(GroupLayout layout) throws IOException {
+    AtomicFiles.replace(
+        layout.groupFile(),
+        Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(this));
   }
 
   /** Prefixes an absolute path with this host, as HOST:/PATH, if the group has several hosts. */
-  public String place(String path) {
-    return path.startsWith("/") && hosts().isPresent() ? node() + ":" + path : path;
+  public String qualifyPath(String path) {
+    return path.startsWith("/") && hosts().isPresent() ? host() + ":" + path : path;
   }
 }

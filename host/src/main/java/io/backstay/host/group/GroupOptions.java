@@ -13,7 +13,7 @@ import java.util.Set;
  *
  * @param temporal host:port of an existing Temporal server; used only when the group is created
  * @param namespace the group's namespace on that server
- * @param onlyWhile stop the group when this process exits
+ * @param ownerPid stop the group when this process exits
  * @param servers number of storages, proxies, archives and gateways; the default is one of each for
  *     a new group (for gateways, see {@code console}), and the current number otherwise
  * @param labels labels for the new servers
@@ -26,7 +26,7 @@ import java.util.Set;
 public record GroupOptions(
     Optional<String> temporal,
     Optional<String> namespace,
-    Optional<Long> onlyWhile,
+    Optional<Long> ownerPid,
     Map<Role, Integer> servers,
     Map<String, String> labels,
     boolean test,
@@ -37,33 +37,41 @@ public record GroupOptions(
   public static final GroupOptions DEFAULT =
       new GroupOptions(Optional.empty(), Optional.empty(), Optional.empty());
   private static final String NAMESPACE = "backstay";
-  private static final Set<Role> SEVERAL =
+  private static final Set<Role> SCALABLE_ROLES =
       Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.GATEWAY);
 
   /** There is no benefit to running more servers than this on one host. */
   private static final int SERVERS_MAX = 9;
 
   public GroupOptions(
-      Optional<String> temporal, Optional<String> namespace, Optional<Long> onlyWhile) {
-    this(temporal, namespace, onlyWhile, Map.of(), Map.of(), false);
+      Optional<String> temporal, Optional<String> namespace, Optional<Long> ownerPid) {
+    this(temporal, namespace, ownerPid, Map.of(), Map.of(), false);
   }
 
   /** For a single-host group, or a group that already exists. */
   public GroupOptions(
       Optional<String> temporal,
       Optional<String> namespace,
-      Optional<Long> onlyWhile,
+      Optional<Long> ownerPid,
       Map<Role, Integer> servers,
       Map<String, String> labels,
       boolean test) {
-    this(temporal, namespace, onlyWhile, servers, labels, test, Optional.empty(), Hosts.EVERYWHERE);
+    this(
+        temporal,
+        namespace,
+        ownerPid,
+        servers,
+        labels,
+        test,
+        Optional.empty(),
+        HostNetworkConfig.WILDCARD_ADDRESS);
   }
 
   /** For a group whose gateways, if any, keep their settings. */
   public GroupOptions(
       Optional<String> temporal,
       Optional<String> namespace,
-      Optional<Long> onlyWhile,
+      Optional<Long> ownerPid,
       Map<Role, Integer> servers,
       Map<String, String> labels,
       boolean test,
@@ -72,7 +80,7 @@ public record GroupOptions(
     this(
         temporal,
         namespace,
-        onlyWhile,
+        ownerPid,
         servers,
         labels,
         test,
@@ -83,22 +91,22 @@ public record GroupOptions(
   }
 
   /** The defaults for a group that must stop with this process, even if the process is killed. */
-  public static GroupOptions onlyWhileThisProcess() {
+  public static GroupOptions ownedByThisProcess() {
     return new GroupOptions(
         Optional.empty(), Optional.empty(), Optional.of(ProcessHandle.current().pid()));
   }
 
   /** A copy of these options with the address that other hosts connect to. */
-  public GroupOptions at(String newAddress) {
+  public GroupOptions withAddress(String newAddress) {
     return new GroupOptions(
         temporal,
         namespace,
-        onlyWhile,
+        ownerPid,
         servers,
         labels,
         test,
         Optional.of(newAddress),
-        Hosts.EVERYWHERE,
+        HostNetworkConfig.WILDCARD_ADDRESS,
         console,
         disks);
   }
@@ -112,21 +120,21 @@ public record GroupOptions(
     Map<Role, Integer> numbers = new HashMap<>(servers);
     numbers.put(role, number);
     return new GroupOptions(
-        temporal, namespace, onlyWhile, numbers, labels, test, address, listen, console, disks);
+        temporal, namespace, ownerPid, numbers, labels, test, address, listen, console, disks);
   }
 
   public GroupOptions with(ConsoleOptions newConsole) {
     return new GroupOptions(
-        temporal, namespace, onlyWhile, servers, labels, test, address, listen, newConsole, disks);
+        temporal, namespace, ownerPid, servers, labels, test, address, listen, newConsole, disks);
   }
 
   public GroupOptions with(DiskOptions newDisks) {
     return new GroupOptions(
-        temporal, namespace, onlyWhile, servers, labels, test, address, listen, console, newDisks);
+        temporal, namespace, ownerPid, servers, labels, test, address, listen, console, newDisks);
   }
 
   /** The number of servers per role that a new group starts with. */
-  Map<Role, Integer> serversOfNewGroup() {
+  Map<Role, Integer> initialServerCounts() {
     boolean addsGateway = console.gatewayByDefault() && !servers.containsKey(Role.GATEWAY);
     return addsGateway ? with(Role.GATEWAY, 1).servers() : servers;
   }
@@ -134,17 +142,21 @@ public record GroupOptions(
   public GroupOptions {
     Objects.requireNonNull(temporal, "temporal");
     Objects.requireNonNull(namespace, "namespace");
-    Objects.requireNonNull(onlyWhile, "onlyWhile");
+    Objects.requireNonNull(ownerPid, "ownerPid");
     Objects.requireNonNull(address, "address");
     Objects.requireNonNull(listen, "listen");
     servers = Map.copyOf(servers);
-    labels = ServerRecord.checked(labels);
+    labels = ServerRecord.validateLabels(labels);
     servers.forEach((role, number) -> {
       int least = role == Role.GATEWAY ? 0 : 1;
-      if (!SEVERAL.contains(role) || number < least || number > SERVERS_MAX)
+      if (!SCALABLE_ROLES.contains(role) || number < least || number > SERVERS_MAX)
         throw new IllegalArgumentException(
             "a group on one host can have %d to %d servers with role %s; got %d"
-                .formatted(least, SEVERAL.contains(role) ? SERVERS_MAX : 1, role.word(), number));
+                .formatted(
+                    least,
+                    SCALABLE_ROLES.contains(role) ? SERVERS_MAX : 1,
+                    role.externalName(),
+                    number));
     });
   }
 }

@@ -15,8 +15,8 @@ import java.util.Set;
  * The address at which a local storage server accepts NBD clients over TLS. The server's
  * certificate contains the same host name.
  */
-public record NbdAddress(HostPort at) {
-  private static final Set<String> EVERYWHERE = Set.of("0.0.0.0", "::", "0:0:0:0:0:0:0:0");
+public record NbdAddress(HostPort address) {
+  private static final Set<String> WILDCARD_ADDRESSES = Set.of("0.0.0.0", "::", "0:0:0:0:0:0:0:0");
   private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
 
   /**
@@ -25,13 +25,13 @@ public record NbdAddress(HostPort at) {
    *
    * @return empty if the storage listens on Unix sockets only, or is not on this host
    */
-  public static Optional<NbdAddress> of(Layout layout, String storage) throws IOException {
-    Path file = layout.config(storage);
+  public static Optional<NbdAddress> of(GroupLayout layout, String storage) throws IOException {
+    Path file = layout.configFile(storage);
     if (!Files.exists(file)) return Optional.empty();
     ServerConfig config = ServerConfig.read(file);
     if (config.nbdListen().isEmpty()) return Optional.empty();
     HostPort listens = parse(file, config.nbdListen().get());
-    String host = EVERYWHERE.contains(listens.host()) ? nameOfThisMachine() : listens.host();
+    String host = WILDCARD_ADDRESSES.contains(listens.host()) ? localHostName() : listens.host();
     return Optional.of(new NbdAddress(new HostPort(host, listens.port())));
   }
 
@@ -44,21 +44,21 @@ public record NbdAddress(HostPort at) {
   }
 
   /** Reads the host name from the kernel, because DNS may not know it. */
-  private static String nameOfThisMachine() throws IOException {
+  private static String localHostName() throws IOException {
     return Files.readString(HOST_NAME).strip();
   }
 
-  static Optional<String> nodeName() throws IOException {
-    String name = nameOfThisMachine().replaceFirst("\\..*", "");
+  static Optional<String> shortHostName() throws IOException {
+    String name = localHostName().replaceFirst("\\..*", "");
     try {
-      return Optional.of(Names.requireNew("node", name));
+      return Optional.of(Names.requireValidNew("host", name));
     } catch (IllegalArgumentException e) {
       return Optional.empty();
     }
   }
 
   public String host() {
-    return at.host();
+    return address.host();
   }
 
   /** A volume's URI for libnbd and its tools, including the client's certificate directory. */
@@ -67,6 +67,6 @@ public record NbdAddress(HostPort at) {
         URLEncoder.encode(certificates.toString(), StandardCharsets.UTF_8)
             .replace("+", "%20")
             .replace("%2F", "/");
-    return "nbds://%s/%s?tls-certificates=%s".formatted(at, volume, encoded);
+    return "nbds://%s/%s?tls-certificates=%s".formatted(address, volume, encoded);
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.host.group;
 
-import io.backstay.device.SmallFile;
+import io.backstay.device.AtomicFiles;
 import io.backstay.model.Role;
 import io.backstay.server.ServerProcess;
 import java.io.IOException;
@@ -15,7 +15,7 @@ public final class OfferedInvitation {
   private OfferedInvitation() {}
 
   /** The file that holds it. A gateway faces the network, so its directory does not count. */
-  public static Optional<Path> file(Layout layout, GroupFile group) {
+  public static Optional<Path> file(GroupLayout layout, GroupFile group) {
     return group.servers().stream()
         .filter(server -> server.role() != Role.GATEWAY)
         .map(server -> layout.serverDirectory(server.name()).resolve(ServerProcess.INVITATION))
@@ -24,10 +24,10 @@ public final class OfferedInvitation {
   }
 
   /** Reads the invitation and deletes its file, so that a failed join is not repeated for ever. */
-  public static String take(Layout layout, GroupFile group) throws IOException {
+  public static String consume(GroupLayout layout, GroupFile group) throws IOException {
     Path file = file(layout, group).orElseThrow(() -> new IOException("no invitation was offered"));
     try {
-      return new String(SmallFile.read(file), StandardCharsets.UTF_8);
+      return new String(AtomicFiles.read(file), StandardCharsets.UTF_8);
     } finally {
       Files.deleteIfExists(file);
     }

@@ -1,9 +1,9 @@
 package io.backstay.host.group;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.server.OperatorKeys;
+import io.backstay.server.OperatorKeyStore;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  *
  * @param servers names of the servers that do not run as root; empty if there are none
  */
-public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
+public record ServerUser(GroupLayout layout, GroupFile group, Set<String> servers) {
   public static final String NAME = "backstay";
   private static final String ROOT = "root";
 
@@ -60,27 +60,29 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   private static final int FIRST_OPEN_PORT = 1024;
 
   /** Environment variables to keep: our own, and those that affect file names and times. */
-  private static final Pattern KEPT = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
+  private static final Pattern INHERITED_VARIABLES = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
 
-  public static ServerUser of(Layout layout, GroupFile group) throws IOException {
+  public static ServerUser of(GroupLayout layout, GroupFile group) throws IOException {
     Set<String> servers = new TreeSet<>();
     ServerUser user = new ServerUser(layout, group, servers);
     boolean isOfPackage = HOME.equals(layout.directory().getParent()) && !group.test();
     if (!isOfPackage || !System.getProperty("user.name").equals(ROOT) || !exists()) return user;
     for (ServerRecord server : group.servers())
       if (server.role() == Role.GATEWAY
-          || (!needsRoot(server.role()) && user.reaches(layout.serverDirectory(server.name()))))
+          || (!needsRoot(server.role()) && user.canAccess(layout.serverDirectory(server.name()))))
         servers.add(server.name());
     // Temporal runs as the same user as the catalog, because it reads the catalog's member list.
-    if (group.temporal().embedded() && servers.contains(group.ownNode().orElseThrow().name()))
-      servers.add(Member.TEMPORAL);
+    if (group.temporal().embedded() && servers.contains(group.localNode().orElseThrow().name()))
+      servers.add(ProcessSpec.TEMPORAL);
     return user;
   }
 
   /** The unprivileged user that may run this server; empty if there is none. */
-  public static Optional<String> of(Layout layout, String server) {
-    if (new GatewayUser(layout).runs(server)) return Optional.of(GatewayUser.NAME);
-    return Files.isDirectory(layout.ownLogs(server)) ? Optional.of(NAME) : Optional.empty();
+  public static Optional<String> of(GroupLayout layout, String server) {
+    if (new GatewayUser(layout).runsServer(server)) return Optional.of(GatewayUser.NAME);
+    return Files.isDirectory(layout.serverLogDirectory(server))
+        ? Optional.of(NAME)
+        : Optional.empty();
   }
 
   /**
@@ -92,7 +94,8 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     return switch (role) {
       case STORAGE, ARCHIVE -> true;
       case CATALOG, PROXY, WORKER, GATEWAY -> false;
-      case OPERATOR, CLIENT -> throw new IllegalArgumentException("no server: " + role.word());
+      case OPERATOR, CLIENT ->
+          throw new IllegalArgumentException("no server: " + role.externalName());
     };
   }
 
@@ -112,7 +115,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   }
 
   /** The directory may be on another disk, under a path accessible only to root. */
-  private boolean reaches(Path directory) throws IOException {
+  private boolean canAccess(Path directory) throws IOException {
     Path own = HOME.toRealPath();
     Path real = Files.exists(directory) ? directory.toRealPath() : own;
     for (Path at = real.getParent(); at != null; at = at.getParent())
@@ -137,19 +140,19 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
           default -> setMode(entry, OWNER_ONLY);
         }
     }
-    for (Path file : entries(layout.authority()))
+    for (Path file : entries(layout.caDirectory()))
       if (file.toString().endsWith(".crt")) setMode(file, READ_BY_ALL);
-    Path uses = MachineFiles.ofServerUser();
+    Path uses = HostFiles.serverUserDirectory();
     List<Path> paths = new ArrayList<>(List.of(uses));
     for (String server : servers)
       if (isGateway(server)) new GatewayUser(layout).adopt(server);
-      else paths.add(layout.ownLogs(server));
+      else paths.add(layout.serverLogDirectory(server));
     for (Path directory : paths) Files.createDirectories(directory);
     // 'join' rewrites these files as root, even for servers that are running. Those servers are not
     // restarted, so they get their files back here.
     for (String server : servers) if (!isGateway(server)) paths.addAll(credentials(server));
     share(uses.getParent(), ENTERED);
-    give(paths);
+    chown(paths);
     share(layout.directory(), ENTERED);
     share(HOME, ENTERED);
   }
@@ -181,42 +184,46 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
    * process's files to that user, because an earlier run, or a root command such as a recovery, may
    * have left files with a different owner.
    */
-  public List<String> starting(Member member) throws IOException {
-    String name = member.name();
+  public List<String> startCommand(ProcessSpec processSpec) throws IOException {
+    String name = processSpec.name();
     boolean isOwned = servers.contains(name);
     if (isOwned && isGateway(name)) {
       new GatewayUser(layout).prepare(name);
-      return as(name, member.command());
+      return commandAsUser(name, processSpec.command());
     }
     if (isOwned) claim(name);
     Path directory =
-        name.equals(Member.TEMPORAL) ? layout.temporal() : layout.serverDirectory(name);
+        name.equals(ProcessSpec.TEMPORAL)
+            ? layout.temporalDirectory()
+            : layout.serverDirectory(name);
     // Protect each server's directory separately, because the other servers can now enter the
     // parent.
     if (!servers.isEmpty()) setMode(Files.createDirectories(directory), OWNER_ONLY);
     boolean wasOwned = Files.exists(directory) && Files.getOwner(directory).getName().equals(NAME);
-    if (!isOwned && !wasOwned) return member.command();
-    List<Path> files = new ArrayList<>(List.of(directory.toRealPath(), layout.ownLogs(name)));
+    if (!isOwned && !wasOwned) return processSpec.command();
+    List<Path> files =
+        new ArrayList<>(List.of(directory.toRealPath(), layout.serverLogDirectory(name)));
     files.addAll(credentials(name));
     files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
-    give(isOwned ? NAME : ROOT, files);
-    if (!isOwned) return member.command();
+    chown(isOwned ? NAME : ROOT, files);
+    if (!isOwned) return processSpec.command();
     for (String ending : List.of(".json", ".identity")) {
-      Path file = layout.config(name).resolveSibling(name + ending);
+      Path file = layout.configFile(name).resolveSibling(name + ending);
       if (Files.exists(file)) share(file, READ_BY_GROUP);
     }
-    return as(name, member.command());
+    return commandAsUser(name, processSpec.command());
   }
 
   /** The files that a server reads and replaces while it runs, and that root also writes. */
   private List<Path> credentials(String name) {
     List<Path> files = new ArrayList<>();
-    files.add(layout.serverDirectory(name).resolve(OperatorKeys.FILE));
+    files.add(layout.serverDirectory(name).resolve(OperatorKeyStore.FILE));
     for (String ending : List.of(".crt", ".key", "-signing.crt", "-signing.key"))
-      files.add(layout.certificates().resolve(name + ending));
+      files.add(layout.certificatesDirectory().resolve(name + ending));
     // A node renews Temporal's certificate, even while Temporal runs on another host.
-    if (servers.contains(Member.TEMPORAL) && name.equals(group.ownNode().orElseThrow().name()))
-      files.add(layout.certificates().resolve(Member.TEMPORAL + ".crt"));
+    if (servers.contains(ProcessSpec.TEMPORAL)
+        && name.equals(group.localNode().orElseThrow().name()))
+      files.add(layout.certificatesDirectory().resolve(ProcessSpec.TEMPORAL + ".crt"));
     files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
     return files;
   }
@@ -226,9 +233,9 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   }
 
   /** Passes renewed certificates on to a gateway that cannot read the originals. */
-  public void refresh(String gateway) throws IOException {
-    if (servers.contains(gateway) && Files.exists(layout.config(gateway)))
-      new GatewayUser(layout).refresh(gateway);
+  public void refreshCertificates(String gateway) throws IOException {
+    if (servers.contains(gateway) && Files.exists(layout.configFile(gateway)))
+      new GatewayUser(layout).refreshCopies(gateway);
   }
 
   /** Writes the server's identity next to its configuration, which the server cannot do itself. */
@@ -238,22 +245,23 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     if (server.isEmpty()) return;
     Files.createDirectories(layout.serverDirectory(name));
     try {
-      if (ServerDirectory.isOf(server.get().role())) new ServerDirectory(layout, name).claim();
-    } catch (RefusedException e) {
-      throw new IOException(e.refusal().toString(), e);
+      if (ServerDirectoryCheck.appliesTo(server.get().role()))
+        new ServerDirectoryCheck(layout, name).claim();
+    } catch (BackstayException e) {
+      throw new IOException(e.error().toString(), e);
     }
   }
 
   /** Makes the server user the owner of these directory trees, if any server runs as that user. */
-  public void give(List<Path> directories) throws IOException {
-    if (!servers.isEmpty()) give(NAME, directories);
+  public void chown(List<Path> directories) throws IOException {
+    if (!servers.isEmpty()) chown(NAME, directories);
   }
 
   /**
    * 'chown' never follows links while traversing a directory, even if the directory changes
    * concurrently. Debian's kernel forbids hard links to other users' files.
    */
-  static void give(String user, List<Path> files) throws IOException {
+  static void chown(String user, List<Path> files) throws IOException {
     List<String> command =
         new ArrayList<>(List.of("chown", "-R", "-P", "-h", user + ":" + user, "--"));
     files.forEach(file -> command.add(file.toString()));
@@ -262,10 +270,10 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
 
   static void run(List<String> command) throws IOException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    byte[] said = process.getInputStream().readAllBytes();
+    byte[] output = process.getInputStream().readAllBytes();
     try {
       if (process.waitFor() != 0)
-        throw new IOException(new String(said, StandardCharsets.UTF_8).strip());
+        throw new IOException(new String(output, StandardCharsets.UTF_8).strip());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted: " + String.join(" ", command), e);
@@ -273,7 +281,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   }
 
   /** Wraps the command to run as this user. Keeps only our own environment settings. */
-  public List<String> as(String server, List<String> command) throws IOException {
+  public List<String> commandAsUser(String server, List<String> command) throws IOException {
     if (!servers.contains(server)) return command;
     String user = isGateway(server) ? GatewayUser.NAME : NAME;
     String rights = needsLowPort(server) ? "-all,+" + BIND_CAPABILITY : "-all";
@@ -293,17 +301,17 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     if (isGateway(server)) words.add("--chdir=/");
     System.getenv()
         .forEach((name, value) -> {
-          if (KEPT.matcher(name).matches()) words.add(name + "=" + value);
+          if (INHERITED_VARIABLES.matcher(name).matches()) words.add(name + "=" + value);
         });
     return Stream.concat(words.stream(), command.stream()).toList();
   }
 
   /** Reads the gateway's configuration, because 'up' may have changed the console's address. */
   private boolean needsLowPort(String server) throws IOException {
-    if (!isGateway(server)) return server.equals(Member.TEMPORAL);
-    return ServerConfig.read(layout.config(server))
+    if (!isGateway(server)) return server.equals(ProcessSpec.TEMPORAL);
+    return ServerConfig.read(layout.configFile(server))
         .web()
-        .filter(web -> GroupFile.port(web.listen()) < FIRST_OPEN_PORT)
+        .filter(web -> GroupFile.parsePort(web.listen()) < FIRST_OPEN_PORT)
         .isPresent();
   }
 }

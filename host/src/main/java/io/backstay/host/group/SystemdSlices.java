@@ -11,11 +11,11 @@ import java.util.List;
  * logging out stops none of them. An administrator can limit a process with {@code systemctl
  * set-property backstay-a0.slice MemoryMax=4G}.
  *
- * @param used whether systemd manages this host and lets this user create units
+ * @param enabled whether systemd manages this host and lets this user create units
  */
-public record SystemdSlices(boolean used) {
+public record SystemdSlices(boolean enabled) {
 
-  public static SystemdSlices ofThisMachine() {
+  public static SystemdSlices detect() {
     return new SystemdSlices(
         Files.isDirectory(Path.of("/run/systemd/system"))
             && Files.isExecutable(Path.of("/usr/bin/systemd-run"))
@@ -23,8 +23,8 @@ public record SystemdSlices(boolean used) {
   }
 
   /** The command that starts this process in its slice. The process id stays the same. */
-  public List<String> start(String name, List<String> command) {
-    if (!used) return command;
+  public List<String> wrapCommand(String name, List<String> command) {
+    if (!enabled) return command;
     List<String> words =
         new ArrayList<>(
             List.of(

@@ -11,15 +11,15 @@ public final class Version {
    * Name, version and build, as this process reports them. Two processes report the same text only
    * if they have the same code.
    */
-  public static String software() {
+  public static String fullVersion() {
     String version = Version.class.getPackage().getImplementationVersion();
     return "backstay "
         + (version == null ? "development" : version)
-        + build().map(" build "::concat).orElse("");
+        + buildId().map(" build "::concat).orElse("");
   }
 
   /** Identifies the classes of this process; empty if it was not started by the launcher. */
-  public static Optional<String> build() {
+  public static Optional<String> buildId() {
     return Optional.ofNullable(System.getProperty(BUILD));
   }
 }

@@ -1,30 +1,30 @@
 package io.backstay.host.join;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
-import io.backstay.authority.Authority;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.catalog.RaftFiles;
 import io.backstay.client.GroupClient;
 import io.backstay.device.FileDirectory;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.CatalogCopies;
+import io.backstay.host.group.CatalogCopyFinder;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.supervisor.LostCatalog;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.host.supervisor.CatalogLossHandler;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
-import io.backstay.wire.Servers;
+import io.backstay.wire.NodeInfo;
+import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ import java.util.stream.Stream;
  * was lost (rule C15). Needs no Temporal. If it is interrupted, repeat it: the files that it
  * replaces are kept, and the state that it chose becomes the operator's copy first.
  */
-public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say) {
+public record CatalogRecovery(LocalGroup local, Env env, Consumer<String> onProgress) {
 
   /**
    * @param lost hosts that do not answer and will not return with their nodes
@@ -67,7 +67,7 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
    */
   public record Plan(
       Optional<String> source,
-      Optional<CatalogMark> mark,
+      Optional<CatalogVersion> mark,
       String mayBeMissing,
       List<String> retired,
       @JsonIgnore Optional<CatalogCopy> copy,
@@ -76,43 +76,43 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
   /**
    * Chooses the newest state. Changes nothing.
    *
-   * @throws RefusedException {@code wrong-state} while a leader answers, or if a silent node was
+   * @throws BackstayException {@code wrong-state} while a leader answers, or if a silent node was
    *     not named as lost
    */
-  public Plan plan(Request request) throws RefusedException, IOException, InterruptedException {
+  public Plan plan(Request request) throws BackstayException, IOException, InterruptedException {
     GroupFile group = requireFirstHost();
-    Servers servers = local.connection().servers(group);
+    ServerRpc servers = local.connection().servers(group);
     Optional<CatalogView> view = view(servers);
     Membership known = view.map(CatalogView::membership).orElse(Membership.UNKNOWN);
     List<ServerRecord> others =
-        known.nodes().stream().filter(node -> !group.has(node.name())).toList();
+        known.nodes().stream().filter(node -> !group.hasServer(node.name())).toList();
     requireHosts(request, known, group);
-    Map<String, NodeFacts> nodes = new TreeMap<>(local.client(group).catalog().describe(known));
+    Map<String, NodeInfo> nodes = new TreeMap<>(local.client(group).catalog().describeNode(known));
     if (request.without().isEmpty()) requireNoLeader(nodes.values());
     requireNamed(request, others, nodes);
 
     List<ServerRecord> trusted =
         known.servers().stream()
-            .filter(
-                server -> !group.has(server.name()) && !request.without().contains(server.node()))
+            .filter(server ->
+                !group.hasServer(server.name()) && !request.without().contains(server.host()))
             .toList();
     Map<String, CatalogCopy> copies =
-        new TreeMap<>(new CopiesElsewhere(time).ask(servers, trusted));
+        new TreeMap<>(new CatalogCopyFetcher(env).queryCopies(servers, trusted));
     keepNewestNode(group, copies, others, nodes);
-    new CatalogCopies(local.layout(), group.group())
-        .newestProven()
-        .ifPresent(found -> copies.put(found.file().toString(), found.copy()));
+    new CatalogCopyFinder(local.layout(), group.group())
+        .newestVerified()
+        .ifPresent(storedCopy -> copies.put(storedCopy.file().toString(), storedCopy.copy()));
     if (request.export().isPresent())
       copies.put(request.export().get().toString(), read(request.export().get(), group));
-    List<CatalogCopy> proven = CatalogCopies.proven(copies.values(), authority(group));
+    List<CatalogCopy> proven = CatalogCopyFinder.filterVerified(copies.values(), authority(group));
     // A rehearsal has higher revisions than the group itself (rule J5).
     Optional<Map.Entry<String, CatalogCopy>> newest =
         copies.entrySet().stream()
             .filter(one -> proven.contains(one.getValue()))
             .filter(one ->
                 view.isEmpty()
-                    || mark(one).history().id().equals(view.get().mark().history().id())
-                    || group.has(one.getKey()) && mark(one).continues(view.get().mark()))
+                    || mark(one).history().id().equals(view.get().version().history().id())
+                    || group.hasServer(one.getKey()) && mark(one).includes(view.get().version()))
             .max(
                 Comparator.comparingLong(
                         (Map.Entry<String, CatalogCopy> one) -> mark(one).revision())
@@ -120,28 +120,28 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
     return new Plan(
         newest.map(Map.Entry::getKey),
         newest.map(CatalogRecovery::mark),
-        mayBeMissing(
+        describePossibleLoss(
             newest.map(Map.Entry::getValue),
             view,
             others.stream()
                 .filter(node ->
-                    !nodes.containsKey(node.name()) || request.without().contains(node.node()))
-                .map(ServerRecord::node)
+                    !nodes.containsKey(node.name()) || request.without().contains(node.host()))
+                .map(ServerRecord::host)
                 .toList()),
-        others.stream().map(ServerRecord::node).toList(),
+        others.stream().map(ServerRecord::host).toList(),
         newest.map(Map.Entry::getValue),
         known.servers().stream()
             .filter(server ->
-                server.role() == Role.CATALOG && request.without().contains(server.node()))
+                server.role() == Role.CATALOG && request.without().contains(server.host()))
             .map(ServerRecord::name)
             .toList());
   }
 
-  private static CatalogMark mark(Map.Entry<String, CatalogCopy> one) {
-    return one.getValue().records().mark();
+  private static CatalogVersion mark(Map.Entry<String, CatalogCopy> one) {
+    return one.getValue().records().version();
   }
 
-  private static Optional<CatalogView> view(Servers servers)
+  private static Optional<CatalogView> view(ServerRpc servers)
       throws IOException, InterruptedException {
     try {
       return Optional.of(servers.catalog());
@@ -150,20 +150,20 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
     }
   }
 
-  private Authority authority(GroupFile group) throws IOException {
-    return Authority.load(group.group(), local.layout().authority().resolve("ca.crt"));
+  private SignatureVerifier authority(GroupFile group) throws IOException {
+    return SignatureVerifier.load(group.group(), local.layout().caDirectory().resolve("ca.crt"));
   }
 
-  private CatalogCopy read(Path file, GroupFile group) throws IOException, RefusedException {
+  private CatalogCopy read(Path file, GroupFile group) throws IOException, BackstayException {
     byte[] content = Files.readAllBytes(file);
     CatalogCopy.requireSupportedFormat(content, file.toString());
     List<CatalogCopy> copy =
-        CatalogCopies.proven(
+        CatalogCopyFinder.filterVerified(
             CatalogCopy.read(content, file.toString()).stream().toList(), authority(group));
     if (!copy.isEmpty()) return copy.getFirst();
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.CORRUPT,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.CORRUPT,
                 "%s is damaged, or is not an export of this group's catalog".formatted(file))
             .attempted("recover the catalog")
             .next("specify another file from 'backstay catalog export', or omit --from"));
@@ -177,30 +177,31 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
       GroupFile group,
       Map<String, CatalogCopy> copies,
       List<ServerRecord> others,
-      Map<String, NodeFacts> nodes)
+      Map<String, NodeInfo> nodes)
       throws IOException {
     record Log(String node, long term, long index) {}
     List<Log> logs = new ArrayList<>();
-    String own = group.catalog().name();
+    String own = group.firstCatalogNode().name();
     try {
-      Optional<CatalogCopy> copy = new LostCatalog(local.layout(), group).ownCopy(time.now());
+      Optional<CatalogCopy> copy =
+          new CatalogLossHandler(local.layout(), group).exportLocalState(env.now());
       if (copy.isPresent()) {
         RaftFiles.Inspection files =
-            RaftFiles.inspect(FileDirectory.at(local.layout().catalog(own)));
+            RaftFiles.inspect(FileDirectory.openOrCreate(local.layout().catalogDirectory(own)));
         copies.put(own, copy.get());
         logs.add(new Log(own, files.lastTerm(), files.lastIndex()));
       }
     } catch (IOException e) {
-      say.accept("the files of %s cannot be used: %s".formatted(own, e.getMessage()));
+      onProgress.accept("the files of %s cannot be used: %s".formatted(own, e.getMessage()));
     }
     for (ServerRecord node : others) {
-      NodeFacts facts = nodes.get(node.name());
-      if (facts != null && copies.containsKey(node.name()))
+      NodeInfo info = nodes.get(node.name());
+      if (info != null && copies.containsKey(node.name()))
         logs.add(
             new Log(
                 node.name(),
-                facts.details().map(NodeFacts.Details::lastTerm).orElse(0L),
-                facts.lastIndex()));
+                info.details().map(NodeInfo.Details::lastTerm).orElse(0L),
+                info.lastIndex()));
     }
     logs.stream()
         .sorted(Comparator.comparingLong(Log::term).thenComparingLong(Log::index).reversed())
@@ -208,7 +209,7 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
         .forEach(older -> copies.remove(older.node()));
   }
 
-  private static String mayBeMissing(
+  private static String describePossibleLoss(
       Optional<CatalogCopy> copy, Optional<CatalogView> view, List<String> unheard) {
     if (copy.isEmpty())
       return "everything except the volumes that this host's servers know: schedules, policies, and the other hosts";
@@ -221,40 +222,39 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
             until, unheard.isEmpty() ? "" : " that reached only " + String.join(" and ", unheard));
   }
 
-  private GroupFile requireFirstHost() throws RefusedException, IOException {
-    GroupFile group = local.read();
-    if (group.isOfFirstHost()) return group;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+  private GroupFile requireFirstHost() throws BackstayException, IOException {
+    GroupFile group = local.readGroupFile();
+    if (group.isFirstHost()) return group;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "a recovery needs the group's keys, which only the first host has")
             .attempted("recover the catalog")
             .next(
                 "run the command on %s. If that host is lost, first run this on a surviving host, preferably one with a node: backstay kit restore"
-                    .formatted(group.catalog().host())));
+                    .formatted(group.firstCatalogNode().addressHost())));
   }
 
   private static void requireHosts(Request request, Membership known, GroupFile group)
-      throws RefusedException {
+      throws BackstayException {
     for (String host : Stream.concat(request.lost().stream(), request.without().stream()).toList())
-      if (host.equals(group.node())
+      if (host.equals(group.host())
           || !known.servers().isEmpty()
-              && known.servers().stream().noneMatch(server -> server.node().equals(host)))
-        throw new RefusedException(
-            Refusal.of(
-                    RefusalCode.UNKNOWN_SERVER,
-                    "'%s' is not one of the other hosts".formatted(host))
+              && known.servers().stream().noneMatch(server -> server.host().equals(host)))
+        throw new BackstayException(
+            ErrorInfo.of(
+                    ErrorCode.UNKNOWN_SERVER, "'%s' is not one of the other hosts".formatted(host))
                 .attempted("recover the catalog")
                 .next("backstay catalog status"));
   }
 
   /** A leader that refuses all changes, because a server knows a later state, does not count. */
-  private static void requireNoLeader(Collection<NodeFacts> nodes) throws RefusedException {
-    for (NodeFacts node : nodes)
-      if (node.state() == NodeFacts.State.LEADER
-          && node.details().filter(NodeFacts.Details::isOld).isEmpty())
-        throw new RefusedException(
-            Refusal.of(RefusalCode.WRONG_STATE, "the catalog works, so there is nothing to recover")
+  private static void requireNoLeader(Collection<NodeInfo> nodes) throws BackstayException {
+    for (NodeInfo node : nodes)
+      if (node.state() == NodeInfo.State.LEADER
+          && node.details().filter(NodeInfo.Details::isOld).isEmpty())
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.WRONG_STATE, "the catalog works, so there is nothing to recover")
                 .attempted("recover the catalog")
                 .found(node.name() + " is the leader")
                 .next(
@@ -263,22 +263,22 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
 
   /** Two silent nodes may be a working majority on the other side of a network failure. */
   private static void requireNamed(
-      Request request, List<ServerRecord> others, Map<String, NodeFacts> nodes)
-      throws RefusedException {
-    List<String> silent =
+      Request request, List<ServerRecord> others, Map<String, NodeInfo> nodes)
+      throws BackstayException {
+    List<String> unreachable =
         others.stream()
             .filter(node -> !nodes.containsKey(node.name()))
-            .map(ServerRecord::node)
+            .map(ServerRecord::host)
             .filter(host -> !request.without().contains(host))
             .toList();
-    if (request.lost().containsAll(silent)) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "some nodes do not answer, and may still be running")
+    if (request.lost().containsAll(unreachable)) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "some nodes do not answer, and may still be running")
             .attempted("recover the catalog")
-            .found("no answer from the nodes on " + String.join(", ", silent))
+            .found("no answer from the nodes on " + String.join(", ", unreachable))
             .next(
                 "start those hosts if you can. If they are lost, make sure that they stay off, and run: backstay catalog recover --lost "
-                    + String.join(",", silent)));
+                    + String.join(",", unreachable)));
   }
 
   /**
@@ -286,29 +286,30 @@ public record CatalogRecovery(LocalGroup local, Time time, Consumer<String> say)
    *
    * @return the volumes that were adopted from the servers, because there was no copy
    */
-  public List<String> run(Plan plan) throws RefusedException, IOException, InterruptedException {
-    Layout layout = local.layout();
-    GroupFile group = local.read();
-    if (plan.copy().isPresent()) plan.copy().get().store(FileDirectory.at(layout.operator()));
+  public List<String> run(Plan plan) throws BackstayException, IOException, InterruptedException {
+    GroupLayout layout = local.layout();
+    GroupFile group = local.readGroupFile();
+    if (plan.copy().isPresent())
+      plan.copy().get().store(FileDirectory.openOrCreate(layout.operatorDirectory()));
     else
-      for (Path unusable : new CatalogCopies(layout, group.group()).files())
+      for (Path unusable : new CatalogCopyFinder(layout, group.group()).files())
         Files.move(
             unusable,
             unusable.resolveSibling(CatalogCopy.FILE + ".damaged"),
             StandardCopyOption.REPLACE_EXISTING);
-    local.processes().beginCatalog(plan.copy(), say);
+    local.controller().beginCatalogHistory(plan.copy(), onProgress);
     local.close();
-    local.processes().up(GroupOptions.DEFAULT, local.connection(), say);
+    local.controller().up(GroupOptions.DEFAULT, local.connection(), onProgress);
     // The records of lost nodes stay, so that those can connect and learn that they were replaced.
     for (String node : plan.distrusted())
-      local.connection().servers(group).tell(Servers.CATALOG, new Command.RemoveServer(node));
+      local.connection().servers(group).send(ServerRpc.CATALOG, new Command.RemoveServer(node));
     if (plan.copy().isPresent()) return List.of();
     GroupClient client = local.client(group);
     List<String> adopted = new ArrayList<>();
     for (Problem problem : client.status().report().problems())
       if (problem.kind() == Problem.Kind.VOLUME_UNKNOWN) {
-        client.volumes().adopt(problem.about());
-        adopted.add(problem.about());
+        client.volumes().adopt(problem.subjectName());
+        adopted.add(problem.subjectName());
       }
     return adopted;
   }

@@ -1,14 +1,14 @@
 package io.backstay.host.join;
 
-import io.backstay.device.SmallFile;
+import io.backstay.device.AtomicFiles;
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Hosts;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -47,12 +47,12 @@ public record Invitation(
   public static final Duration VALID_FOR = Duration.ofHours(1);
 
   /** An invitation is kept this long after the join, so the host can retry if a reply is lost. */
-  private static final Duration KEPT = Duration.ofMinutes(2);
+  private static final Duration GRACE_PERIOD = Duration.ofMinutes(2);
 
   private static final int SECRET_BYTES = 16;
 
   public Invitation {
-    Names.requireNew("host", host);
+    Names.requireValidNew("host", host);
     Objects.requireNonNull(address, "address");
     servers = new TreeMap<>(servers);
     labels = new TreeMap<>(labels);
@@ -64,44 +64,44 @@ public record Invitation(
    * @return the line for 'backstay join', which contains the secret
    */
   public static String issue(
-      Layout layout,
+      GroupLayout layout,
       GroupFile group,
       String host,
       String address,
       Map<String, Role> servers,
       Map<String, String> labels,
-      Time time)
+      Env env)
       throws IOException {
     byte[] random = new byte[SECRET_BYTES];
-    time.random().nextBytes(random);
+    env.random().nextBytes(random);
     String secret = Base64.getUrlEncoder().withoutPadding().encodeToString(random);
     new Invitation(
             host,
             address,
             new TreeMap<>(servers),
-            ServerRecord.checked(labels),
+            ServerRecord.validateLabels(labels),
             JoinChannel.sha256(secret.getBytes(StandardCharsets.US_ASCII)),
-            time.now().plus(VALID_FOR),
+            env.now().plus(VALID_FOR),
             Optional.empty())
         .write(layout);
-    Hosts hosts = group.hosts().orElseThrow();
+    HostNetworkConfig hosts = group.hosts().orElseThrow();
     try {
       String authority =
           JoinChannel.fingerprint(
-              CertificateAuthority.open(layout.authority(), group.group(), time).certificate());
-      return new InvitationLine(
+              CertificateAuthority.open(layout.caDirectory(), group.group(), env).certificate());
+      return new InvitationCode(
               host,
-              hosts.at(hosts.invitationPort()),
+              hosts.addressWithPort(hosts.invitationPort()),
               authority,
               secret,
               List.copyOf(servers.keySet()))
-          .text();
+          .encode();
     } catch (CertificateException e) {
       throw new IOException("the group's CA certificate cannot be encoded", e);
     }
   }
 
-  boolean isOpen(Instant now) {
+  boolean isValid(Instant now) {
     return now.isBefore(until);
   }
 
@@ -109,53 +109,53 @@ public record Invitation(
     return new Invitation(host, address, servers, labels, secret, until, Optional.of(shown));
   }
 
-  Invitation joined(Instant now) {
-    Instant end = now.plus(KEPT);
+  Invitation withGracePeriod(Instant now) {
+    Instant end = now.plus(GRACE_PERIOD);
     return new Invitation(
         host, address, servers, labels, secret, end.isBefore(until) ? end : until, key);
   }
 
-  public void write(Layout layout) throws IOException {
-    SmallFile.replace(file(layout, host), Cbor.json().writeValueAsBytes(this));
+  public void write(GroupLayout layout) throws IOException {
+    AtomicFiles.replace(file(layout, host), Cbor.jsonMapper().writeValueAsBytes(this));
   }
 
-  public static void withdraw(Layout layout, String host) throws IOException {
+  public static void revoke(GroupLayout layout, String host) throws IOException {
     Files.deleteIfExists(file(layout, host));
   }
 
-  public static Optional<Invitation> of(Layout layout, String host) throws IOException {
-    Names.requireNew("host", host);
+  public static Optional<Invitation> find(GroupLayout layout, String host) throws IOException {
+    Names.requireValidNew("host", host);
     Path file = file(layout, host);
     return Files.exists(file) ? Optional.of(read(file)) : Optional.empty();
   }
 
   /** The valid invitations. Deletes the files of expired ones. */
-  static List<Invitation> open(Layout layout, Instant now) throws IOException {
+  static List<Invitation> listValid(GroupLayout layout, Instant now) throws IOException {
     List<Invitation> open = new ArrayList<>();
     List<Path> files;
-    try (Stream<Path> all = Files.list(layout.invitations())) {
+    try (Stream<Path> all = Files.list(layout.invitationsDirectory())) {
       files = all.filter(file -> file.toString().endsWith(".json")).toList();
     }
     for (Path file : files) {
       Invitation one = read(file);
-      if (one.isOpen(now)) open.add(one);
+      if (one.isValid(now)) open.add(one);
       else Files.deleteIfExists(file);
     }
     return open;
   }
 
   private static Invitation read(Path file) throws IOException {
-    return Cbor.json().readValue(Files.readAllBytes(file), Invitation.class);
+    return Cbor.jsonMapper().readValue(Files.readAllBytes(file), Invitation.class);
   }
 
-  private static Path file(Layout layout, String host) {
-    return layout.invitations().resolve(host + ".json");
+  private static Path file(GroupLayout layout, String host) {
+    return layout.invitationsDirectory().resolve(host + ".json");
   }
 
   /** For example, "archive a1, proxy p1". */
-  public static String words(Map<String, Role> servers) {
+  public static String describeServers(Map<String, Role> servers) {
     List<String> words = new ArrayList<>();
-    servers.forEach((name, role) -> words.add(role.word() + " " + name));
+    servers.forEach((name, role) -> words.add(role.externalName() + " " + name));
     return String.join(", ", words);
   }
 }

@@ -35,27 +35,28 @@ public final class JoinChannel {
   private static final int MILLIS_MAX = 5_000;
 
   /** The timeout is long, because the first host tests connections before it responds. */
-  private static final int ANSWER_MILLIS_MAX = 90_000;
+  private static final int RESPONSE_MILLIS_MAX = 90_000;
 
   private static final int REQUEST_BYTES_MAX = 64 << 10;
-  private static final int ANSWER_BYTES_MAX = 64 << 20;
+  private static final int RESPONSE_BYTES_MAX = 64 << 20;
 
   private JoinChannel() {}
 
   /**
    * @throws IOException if no host responds; the message says why
    */
-  public static JoinAnswer ask(InvitationLine invitation, JoinRequest request) throws IOException {
+  public static JoinResponse call(InvitationCode invitation, JoinRequest request)
+      throws IOException {
     HostPort at = HostPort.parse(invitation.at());
     try (Socket plain = new Socket()) {
       plain.connect(new InetSocketAddress(at.host(), at.port()), MILLIS_MAX);
-      SSLContext context = context(new KeyManager[0], new Pinned(invitation.authority()));
+      SSLContext context = context(new KeyManager[0], new PinnedCaVerifier(invitation.authority()));
       try (SSLSocket socket =
           (SSLSocket) context.getSocketFactory().createSocket(plain, at.host(), at.port(), true)) {
         socket.setEnabledProtocols(new String[] {PROTOCOL});
-        socket.setSoTimeout(ANSWER_MILLIS_MAX);
+        socket.setSoTimeout(RESPONSE_MILLIS_MAX);
         send(socket, request);
-        return receive(socket, ANSWER_BYTES_MAX, JoinAnswer.class);
+        return receive(socket, RESPONSE_BYTES_MAX, JoinResponse.class);
       }
     }
   }
@@ -65,7 +66,7 @@ public final class JoinChannel {
   }
 
   static void send(Socket socket, Object message) throws IOException {
-    byte[] content = Cbor.json().writeValueAsBytes(message);
+    byte[] content = Cbor.jsonMapper().writeValueAsBytes(message);
     DataOutputStream out = new DataOutputStream(socket.getOutputStream());
     out.writeInt(content.length);
     out.write(content);
@@ -77,10 +78,10 @@ public final class JoinChannel {
     int length = in.readInt();
     if (length < 0 || length > bytesMax)
       throw new IOException("a message of %d bytes".formatted(length));
-    return Cbor.json().readValue(in.readNBytes(length), type);
+    return Cbor.jsonMapper().readValue(in.readNBytes(length), type);
   }
 
-  static SSLContext serving(Path certificate, Path key, Path authority) throws IOException {
+  static SSLContext serverContext(Path certificate, Path key, Path authority) throws IOException {
     try {
       KeyStore own = KeyStore.getInstance("PKCS12");
       own.load(null, null);
@@ -95,7 +96,7 @@ public final class JoinChannel {
       KeyManagerFactory keys =
           KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
       keys.init(own, new char[0]);
-      return context(keys.getKeyManagers(), new Pinned(""));
+      return context(keys.getKeyManagers(), new PinnedCaVerifier(""));
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot accept connections from invited hosts: " + e, e);
     }
@@ -126,7 +127,7 @@ public final class JoinChannel {
   }
 
   /** Trusts only the catalog host of one group, whose authority has a known fingerprint. */
-  private record Pinned(String authority) implements X509TrustManager {
+  private record PinnedCaVerifier(String authority) implements X509TrustManager {
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String type)
         throws CertificateException {

@@ -1,8 +1,8 @@
 package io.backstay.host.join;
 
 import io.backstay.net.HostPort;
-import io.backstay.net.LimitedLog;
-import io.backstay.seam.Time;
+import io.backstay.net.RateLimitedLogger;
+import io.backstay.seam.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -24,40 +24,40 @@ import org.slf4j.LoggerFactory;
  * that has sent no request is closed.
  */
 final class JoinListener implements Closeable {
-  private static final int SILENT_MAX = 16;
-  private static final Duration SILENCE_MAX = Duration.ofSeconds(10);
+  private static final int PENDING_MAX = 16;
+  private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
   private static final Logger LOG = LoggerFactory.getLogger(JoinListener.class);
 
-  private final ServerSocket listening;
-  private final Function<JoinRequest, JoinAnswer> admission;
-  private final Time time;
-  private final LimitedLog refusals;
+  private final ServerSocket serverSocket;
+  private final Function<JoinRequest, JoinResponse> admission;
+  private final Env env;
+  private final RateLimitedLogger refusals;
 
-  private final Deque<Socket> silent = new ArrayDeque<>();
+  private final Deque<Socket> pending = new ArrayDeque<>();
 
-  JoinListener(HostPort at, SSLContext tls, Function<JoinRequest, JoinAnswer> admission, Time time)
+  JoinListener(HostPort at, SSLContext tls, Function<JoinRequest, JoinResponse> admission, Env env)
       throws IOException {
     this.admission = admission;
-    this.time = time;
-    this.refusals = new LimitedLog(LOG, LimitedLog.LINES, time);
-    this.listening = tls.getServerSocketFactory().createServerSocket();
-    ((SSLServerSocket) listening).setEnabledProtocols(new String[] {JoinChannel.PROTOCOL});
-    listening.setReuseAddress(true);
-    listening.bind(new InetSocketAddress(at.host(), at.port()));
-    time.fork("invitations", this::take);
+    this.env = env;
+    this.refusals = new RateLimitedLogger(LOG, RateLimitedLogger.LINES, env);
+    this.serverSocket = tls.getServerSocketFactory().createServerSocket();
+    ((SSLServerSocket) serverSocket).setEnabledProtocols(new String[] {JoinChannel.PROTOCOL});
+    serverSocket.setReuseAddress(true);
+    serverSocket.bind(new InetSocketAddress(at.host(), at.port()));
+    env.fork("invitations", this::acceptLoop);
   }
 
   int port() {
-    return listening.getLocalPort();
+    return serverSocket.getLocalPort();
   }
 
-  private void take() {
-    while (!listening.isClosed()) {
+  private void acceptLoop() {
+    while (!serverSocket.isClosed()) {
       try {
-        Socket socket = listening.accept();
-        begin(socket);
-        time.fork("invited host", () -> answer(socket));
-        time.fork("silent host", () -> endSilence(socket));
+        Socket socket = serverSocket.accept();
+        addPending(socket);
+        env.fork("invited host", () -> handle(socket));
+        env.fork("silent host", () -> closeAfterTimeout(socket));
       } catch (SocketException e) {
         LOG.debug("no longer accepting join requests: {}", e.getMessage());
       } catch (IOException e) {
@@ -66,43 +66,43 @@ final class JoinListener implements Closeable {
     }
   }
 
-  private synchronized void begin(Socket socket) {
-    if (silent.size() >= SILENT_MAX) close(silent.removeFirst());
-    silent.addLast(socket);
+  private synchronized void addPending(Socket socket) {
+    if (pending.size() >= PENDING_MAX) close(pending.removeFirst());
+    pending.addLast(socket);
   }
 
   /** Records that a request has arrived. Returns false if the connection was already closed. */
-  private synchronized boolean hasAsked(Socket socket) {
-    return silent.remove(socket);
+  private synchronized boolean removePending(Socket socket) {
+    return pending.remove(socket);
   }
 
-  private void endSilence(Socket socket) {
+  private void closeAfterTimeout(Socket socket) {
     try {
-      time.sleep(SILENCE_MAX);
-      if (hasAsked(socket)) close(socket);
+      env.sleep(REQUEST_TIMEOUT);
+      if (removePending(socket)) close(socket);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
-  private void answer(Socket socket) {
+  private void handle(Socket socket) {
     try (socket) {
       JoinRequest request = JoinChannel.receiveRequest(socket);
-      if (!hasAsked(socket)) return;
-      JoinAnswer answer = admission.apply(request);
-      answer
-          .refusal()
-          .ifPresent(refusal ->
+      if (!removePending(socket)) return;
+      JoinResponse response = admission.apply(request);
+      response
+          .error()
+          .ifPresent(error ->
               refusals.warn(
                   "%s at %s was refused: %s"
                       .formatted(
                           request.host(),
-                          HostPort.text(socket.getRemoteSocketAddress()),
-                          refusal.message())));
-      JoinChannel.send(socket, answer);
+                          HostPort.format(socket.getRemoteSocketAddress()),
+                          error.message())));
+      JoinChannel.send(socket, response);
     } catch (IOException e) {
-      hasAsked(socket);
-      LOG.debug("{} left: {}", HostPort.text(socket.getRemoteSocketAddress()), e.getMessage());
+      removePending(socket);
+      LOG.debug("{} left: {}", HostPort.format(socket.getRemoteSocketAddress()), e.getMessage());
     }
   }
 
@@ -116,6 +116,6 @@ final class JoinListener implements Closeable {
 
   @Override
   public void close() throws IOException {
-    listening.close();
+    serverSocket.close();
   }
 }

@@ -15,9 +15,9 @@ import java.util.TreeMap;
 public record JoinRequest(
     String host, String secret, SortedMap<String, Server> servers, boolean serving) {
   public JoinRequest {
-    Names.requireNew("host", host);
+    Names.requireValidNew("host", host);
     servers = new TreeMap<>(servers);
-    servers.keySet().forEach(name -> Names.requireNew("server", name));
+    servers.keySet().forEach(name -> Names.requireValidNew("server", name));
   }
 
   /**
@@ -38,7 +38,7 @@ public record JoinRequest(
    */
   public record NodeKeys(String signing, String temporal) {}
 
-  public JoinRequest whileServing() {
+  public JoinRequest asServing() {
     return new JoinRequest(host, secret, servers, true);
   }
 

@@ -59,7 +59,7 @@ public final class KitKey {
   }
 
   /** Whether this key was derived from the passphrase. */
-  public boolean isFrom(char[] passphrase) {
+  public boolean matchesPassphrase(char[] passphrase) {
     return MessageDigest.isEqual(secret, of(passphrase, salt).secret);
   }
 
@@ -81,8 +81,8 @@ public final class KitKey {
 
   /** The key of the group in this directory; empty if the file is missing or damaged. */
   public static Optional<KitKey> read(Path group) throws IOException {
-    Directory directory = FileDirectory.at(group);
-    if (!directory.has(FILE)) return Optional.empty();
+    Directory directory = FileDirectory.openOrCreate(group);
+    if (!directory.exists(FILE)) return Optional.empty();
     byte[] file = directory.read(FILE);
     if (file.length < MAGIC.length + SALT_BYTES + KEY_BYTES) return Optional.empty();
     int keyAt = MAGIC.length + SALT_BYTES;
@@ -90,14 +90,14 @@ public final class KitKey {
         new KitKey(
             Arrays.copyOfRange(file, MAGIC.length, keyAt),
             Arrays.copyOfRange(file, keyAt, keyAt + KEY_BYTES));
-    return Arrays.equals(key.file(), file) ? Optional.of(key) : Optional.empty();
+    return Arrays.equals(key.encode(), file) ? Optional.of(key) : Optional.empty();
   }
 
   public void write(Path group) throws IOException {
-    FileDirectory.at(group).publish(FILE, file());
+    FileDirectory.openOrCreate(group).writeAtomically(FILE, encode());
   }
 
-  private byte[] file() {
+  private byte[] encode() {
     ByteBuffer file = ByteBuffer.allocate(MAGIC.length + SALT_BYTES + KEY_BYTES + 4);
     file.put(MAGIC).put(salt).put(secret);
     CRC32C checksum = new CRC32C();

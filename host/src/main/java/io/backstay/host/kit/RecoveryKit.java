@@ -1,12 +1,12 @@
 package io.backstay.host.kit;
 
-import io.backstay.authority.Authority;
 import io.backstay.authority.Pem;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.device.FileDirectory;
 import io.backstay.files.GuestPaths;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Cbor;
@@ -55,19 +55,19 @@ import javax.crypto.spec.SecretKeySpec;
  *             bytes are authenticated, too
  * </pre>
  *
- * @param made when the files were read
+ * @param createdAt when the files were read
  * @param files by path relative to the group's directory
  */
-public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
+public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   private static final int VERSION = 3;
   private static final Pattern ANY_MAGIC = Pattern.compile("BKKIT (\\d)\n");
   private static final byte[] MAGIC =
       ("BKKIT " + VERSION + "\n").getBytes(StandardCharsets.US_ASCII);
   private static final int NONCE_BYTES = 12;
   private static final int HEADER_BYTES = MAGIC.length + KitKey.SALT_BYTES + NONCE_BYTES;
-  private static final List<String> KEPT =
+  private static final List<String> INCLUDED_PATHS =
       List.of("group.json", "ca", "certs", "configs", "operator", "notify.json");
-  private static final String MADE = "made";
+  private static final String CREATED_ENTRY = "made";
 
   private static final int UNPACKED_BYTES_MAX = 96 << 20;
 
@@ -79,15 +79,15 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   /** Creates a kit from the files in a group's directory. */
   public static RecoveryKit of(Path group, Instant now) throws IOException {
     SortedMap<String, byte[]> files = new TreeMap<>();
-    for (String name : KEPT) {
+    for (String name : INCLUDED_PATHS) {
       if (!Files.exists(group.resolve(name))) continue;
       // The server user can create links in the shared directory, and can even replace its
       // subdirectories with links.
-      boolean isShared = name.equals(KeptFile.SHARED);
+      boolean isShared = name.equals(KitSourceFile.SHARED);
       try (Stream<Path> all = Files.walk(group.resolve(name), isShared ? 1 : Integer.MAX_VALUE)) {
-        for (Path file : all.filter(RecoveryKit::isKept).toList())
+        for (Path file : all.filter(RecoveryKit::isIncluded).toList())
           if (!isShared || !Files.isSymbolicLink(file))
-            files.put(group.relativize(file).toString(), KeptFile.read(file));
+            files.put(group.relativize(file).toString(), KitSourceFile.read(file));
       } catch (UncheckedIOException e) {
         throw e.getCause(); // A file vanished during the walk.
       }
@@ -95,19 +95,20 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     return new RecoveryKit(now, files);
   }
 
-  private static boolean isKept(Path file) {
+  private static boolean isIncluded(Path file) {
     String name = file.getFileName().toString();
     return Files.isRegularFile(file) && !name.contains(".tmp") && !name.endsWith(DAMAGED);
   }
 
   /** The id of the group. */
-  public String group() throws IOException {
-    return Cbor.json().readTree(files.get("group.json")).path("group").asText();
+  public String groupId() throws IOException {
+    return Cbor.jsonMapper().readTree(files.get("group.json")).path("group").asText();
   }
 
   /** Checks the signatures of the kit's group. */
-  public Authority authority() throws IOException {
-    return new Authority(group(), Pem.certificate(files.get("ca/ca.crt"), "the recovery kit"));
+  public SignatureVerifier authority() throws IOException {
+    return new SignatureVerifier(
+        groupId(), Pem.parseCertificate(files.get("ca/ca.crt"), "the recovery kit"));
   }
 
   /** The catalog's records at the time the kit was created. Their revision is the kit's version. */
@@ -117,7 +118,7 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   }
 
   /** Whether both kits have the same files, apart from the copy of the catalog. */
-  public boolean isSameAs(RecoveryKit other) {
+  public boolean hasSameFiles(RecoveryKit other) {
     SortedMap<String, byte[]> own = new TreeMap<>(files);
     SortedMap<String, byte[]> elements = new TreeMap<>(other.files);
     own.remove(CATALOG_COPY);
@@ -136,7 +137,7 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   public RecoveryKit with(String name, byte[] content) {
     SortedMap<String, byte[]> all = new TreeMap<>(files);
     all.put(name, content);
-    return new RecoveryKit(made, all);
+    return new RecoveryKit(createdAt, all);
   }
 
   public RecoveryKit with(CatalogCopy catalog) {
@@ -146,16 +147,16 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   public RecoveryKit withoutCatalog() {
     SortedMap<String, byte[]> all = new TreeMap<>(files);
     all.remove(CATALOG_COPY);
-    return new RecoveryKit(made, all);
+    return new RecoveryKit(createdAt, all);
   }
 
-  public byte[] encrypted(KitKey key, RandomGenerator random) throws IOException {
+  public byte[] encrypt(KitKey key, RandomGenerator random) throws IOException {
     byte[] nonce = new byte[NONCE_BYTES];
     random.nextBytes(nonce);
     byte[] header = ByteBuffer.allocate(HEADER_BYTES).put(MAGIC).put(key.salt()).put(nonce).array();
     ByteArrayOutputStream zipped = new ByteArrayOutputStream();
     try (ZipOutputStream zip = new ZipOutputStream(zipped)) {
-      put(zip, MADE, made.toString().getBytes(StandardCharsets.US_ASCII));
+      put(zip, CREATED_ENTRY, createdAt.toString().getBytes(StandardCharsets.US_ASCII));
       for (var file : files.entrySet()) put(zip, file.getKey(), file.getValue());
     }
     try {
@@ -174,14 +175,14 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   /**
    * Derives the key of a kit from its passphrase.
    *
-   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code unsupported} if
+   * @throws BackstayException {@code corrupt} if the file is not a kit, {@code unsupported} if
    *     another release wrote it, {@code not-authorised} if it has no passphrase
    */
-  public static KitKey key(byte[] file, char[] passphrase) throws RefusedException {
+  public static KitKey deriveKey(byte[] file, char[] passphrase) throws BackstayException {
     byte[] salt = Arrays.copyOfRange(header(file), MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
     if (!KitKey.hasNoPassphrase(salt)) return KitKey.of(passphrase, salt);
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "this recovery kit has no passphrase")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "this recovery kit has no passphrase")
             .attempted("read a recovery kit")
             .found("the kit can be decrypted only with recovery-kit.key from the group's directory")
             .next("restore the group's directory from a backup of the host"));
@@ -196,64 +197,65 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   }
 
   /** Whether the kit is intact, and the key decrypts it. */
-  public static boolean opens(KitKey key, byte[] file) throws IOException {
+  public static boolean canDecrypt(KitKey key, byte[] file) throws IOException {
     try {
       open(file, key);
       return true;
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       return false;
     }
   }
 
   /** Whether the kit was encrypted with this key. Works even if only the header is intact. */
-  public static boolean isOf(KitKey key, byte[] file) {
+  public static boolean isEncryptedWith(KitKey key, byte[] file) {
     return file.length >= HEADER_BYTES
         && Arrays.equals(
             key.salt(), 0, KitKey.SALT_BYTES, file, MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
   }
 
   /**
-   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code unsupported} if
+   * @throws BackstayException {@code corrupt} if the file is not a kit, {@code unsupported} if
    *     another release wrote it, {@code not-authorised} if the key is wrong
    */
-  public static RecoveryKit decrypted(byte[] file, KitKey key)
-      throws RefusedException, IOException {
-    return unpacked(open(file, key));
+  public static RecoveryKit decrypt(byte[] file, KitKey key) throws BackstayException, IOException {
+    return unpack(open(file, key));
   }
 
   /**
-   * @throws RefusedException {@code corrupt} if the archive is invalid or too large, or if a name
+   * @throws BackstayException {@code corrupt} if the archive is invalid or too large, or if a name
    *     leads out of the group's directory
    */
-  static RecoveryKit unpacked(byte[] zipped) throws RefusedException {
+  static RecoveryKit unpack(byte[] zipped) throws BackstayException {
     SortedMap<String, byte[]> files = new TreeMap<>();
-    int room = UNPACKED_BYTES_MAX;
+    int remainingBytes = UNPACKED_BYTES_MAX;
     try (ZipInputStream zip = new ZipInputStream(new ByteArrayInputStream(zipped))) {
       for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-        byte[] content = zip.readNBytes(room + 1);
-        room -= content.length + entry.getName().length();
-        if (room < 0 || entry.getName().isEmpty() || !GuestPaths.isNormal(entry.getName()))
+        byte[] content = zip.readNBytes(remainingBytes + 1);
+        remainingBytes -= content.length + entry.getName().length();
+        if (remainingBytes < 0
+            || entry.getName().isEmpty()
+            || !GuestPaths.isNormalized(entry.getName()))
           throw new ZipException("an entry is too large or has an invalid name");
         files.put(entry.getName(), content);
       }
-      if (!files.containsKey(MADE)) throw new ZipException("it has no time");
+      if (!files.containsKey(CREATED_ENTRY)) throw new ZipException("it has no time");
       return new RecoveryKit(
-          Instant.parse(new String(files.remove(MADE), StandardCharsets.US_ASCII)), files);
+          Instant.parse(new String(files.remove(CREATED_ENTRY), StandardCharsets.US_ASCII)), files);
     } catch (IOException | IllegalArgumentException | DateTimeParseException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "the content of the recovery kit is invalid")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.CORRUPT, "the content of the recovery kit is invalid")
               .found(String.valueOf(e.getMessage()))
               .next("try another copy of the kit"));
     }
   }
 
-  private static byte[] open(byte[] file, KitKey key) throws RefusedException, IOException {
+  private static byte[] open(byte[] file, KitKey key) throws BackstayException, IOException {
     try {
       return cipher(Cipher.DECRYPT_MODE, header(file), key)
           .doFinal(file, HEADER_BYTES, file.length - HEADER_BYTES);
     } catch (AEADBadTagException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_AUTHORISED, "wrong passphrase, or the file is damaged")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "wrong passphrase, or the file is damaged")
               .attempted("read a recovery kit")
               .next("try another passphrase or another copy of the file"));
     } catch (GeneralSecurityException e) {
@@ -261,19 +263,19 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     }
   }
 
-  private static byte[] header(byte[] file) throws RefusedException {
+  private static byte[] header(byte[] file) throws BackstayException {
     byte[] header = Arrays.copyOf(file, HEADER_BYTES);
     Matcher magic = ANY_MAGIC.matcher(new String(header, StandardCharsets.US_ASCII));
     if (file.length > HEADER_BYTES && magic.lookingAt()) {
       int version = Integer.parseInt(magic.group(1));
       if (version == VERSION) return header;
-      throw new RefusedException(
+      throw new BackstayException(
           new UnsupportedFormatException("the recovery kit", version, VERSION)
-              .refusal()
+              .error()
               .attempted("read a recovery kit"));
     }
-    throw new RefusedException(
-        Refusal.of(RefusalCode.CORRUPT, "this is not a recovery kit")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.CORRUPT, "this is not a recovery kit")
             .attempted("read a recovery kit")
             .next("specify a file created by 'backstay kit write'"));
   }
@@ -295,7 +297,9 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   public List<String> restore(Path group) throws IOException {
     return restore(
         group,
-        files.keySet().stream().filter(name -> !KeptFile.isWhole(group.resolve(name))).toList());
+        files.keySet().stream()
+            .filter(name -> !KitSourceFile.isIntact(group.resolve(name)))
+            .toList());
   }
 
   /**
@@ -314,14 +318,15 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     Path file = group.resolve(name).normalize();
     if (!file.startsWith(group))
       throw new IOException("the kit contains a path outside the group's directory: " + name);
-    boolean isThere = Files.exists(file);
-    if (isThere && Arrays.equals(KeptFile.read(file), files.get(name))) return false;
-    if (isThere)
+    boolean exists = Files.exists(file);
+    if (exists && Arrays.equals(KitSourceFile.read(file), files.get(name))) return false;
+    if (exists)
       Files.move(
           file,
           file.resolveSibling(file.getFileName() + DAMAGED),
           StandardCopyOption.REPLACE_EXISTING);
-    FileDirectory.at(file.getParent()).publish(file.getFileName().toString(), files.get(name));
+    FileDirectory.openOrCreate(file.getParent())
+        .writeAtomically(file.getFileName().toString(), files.get(name));
     return true;
   }
 }

@@ -22,7 +22,7 @@ public record Notification(
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Finding> finding,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> related) {
 
-  static Notification found(String group, Instant now, List<Finding> alike) {
+  static Notification ofNewFinding(String group, Instant now, List<Finding> alike) {
     Finding finding = alike.getFirst();
     return new Notification(
         "found",
@@ -41,7 +41,7 @@ public record Notification(
         related(alike));
   }
 
-  static Notification over(String group, Instant now, List<Finding> alike) {
+  static Notification ofResolved(String group, Instant now, List<Finding> alike) {
     return new Notification(
         "over",
         group,
@@ -51,7 +51,7 @@ public record Notification(
         related(alike));
   }
 
-  public static Notification test(String group, Instant now) {
+  public static Notification ofTest(String group, Instant now) {
     return new Notification(
         "test", group, now, "Backstay: this is a test notification", Optional.empty(), List.of());
   }

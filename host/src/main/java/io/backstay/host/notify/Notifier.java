@@ -3,10 +3,10 @@ package io.backstay.host.notify;
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
-import io.backstay.device.SmallFile;
-import io.backstay.host.group.Layout;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.device.AtomicFiles;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,13 +22,14 @@ import java.util.stream.Collectors;
  * Sends one notification when a finding appears, and one when it is resolved. A failed notification
  * is retried in the next round (rule P16).
  */
-public record Notifier(Layout layout, String group, NotifySettings settings, Time time, Look look) {
+public record Notifier(
+    GroupLayout layout, String group, NotifySettings settings, Env env, FindingSource source) {
   /** Long enough to ignore a server that is just restarting. */
-  private static final Duration LOOK_AGAIN_AFTER = Duration.ofSeconds(15);
+  private static final Duration RECHECK_DELAY = Duration.ofSeconds(15);
 
   /** Asks all servers for the current findings. */
-  public interface Look {
-    DoctorReport now() throws IOException, InterruptedException, RefusedException;
+  public interface FindingSource {
+    DoctorReport fetch() throws IOException, InterruptedException, BackstayException;
   }
 
   /** Which findings this host reports. */
@@ -37,40 +38,41 @@ public record Notifier(Layout layout, String group, NotifySettings settings, Tim
     /**
      * Another host reports new findings. This one only reports the end of those that it has sent.
      */
-    ONLY_TOLD
+    ONLY_NOTIFIED
   }
 
   /**
    * @return number of notifications sent
    */
-  public int run(Scope scope) throws IOException, InterruptedException, RefusedException {
-    Map<String, Finding> told = read();
-    if (scope == Scope.ONLY_TOLD && told.isEmpty()) return 0;
-    Map<String, Finding> first = byId(look.now());
-    if (scope == Scope.ONLY_TOLD) first.keySet().retainAll(told.keySet());
-    if (first.keySet().equals(told.keySet())) return 0;
-    time.sleep(LOOK_AGAIN_AFTER);
-    DoctorReport report = look.now();
+  public int run(Scope scope) throws IOException, InterruptedException, BackstayException {
+    Map<String, Finding> notified = read();
+    if (scope == Scope.ONLY_NOTIFIED && notified.isEmpty()) return 0;
+    Map<String, Finding> first = byId(source.fetch());
+    if (scope == Scope.ONLY_NOTIFIED) first.keySet().retainAll(notified.keySet());
+    if (first.keySet().equals(notified.keySet())) return 0;
+    env.sleep(RECHECK_DELAY);
+    DoctorReport report = source.fetch();
     Map<String, Finding> second = byId(report);
     int sent = 0;
     for (List<Finding> alike :
         byCause(
-            second.values(), one -> !told.containsKey(one.id()) && first.containsKey(one.id()))) {
-      settings.send(Notification.found(group, time.now(), alike));
-      for (Finding finding : alike) told.put(finding.id(), finding);
-      write(told);
+            second.values(),
+            one -> !notified.containsKey(one.id()) && first.containsKey(one.id()))) {
+      settings.send(Notification.ofNewFinding(group, env.now(), alike));
+      for (Finding finding : alike) notified.put(finding.id(), finding);
+      write(notified);
       sent++;
     }
     // While a server is unreachable, a volume's finding can vanish even though the problem remains.
-    Predicate<Finding> isOver =
+    Predicate<Finding> isResolved =
         one ->
             !first.containsKey(one.id())
                 && !second.containsKey(one.id())
                 && (one.volume().isEmpty() || report.unknown().isEmpty());
-    for (List<Finding> alike : byCause(told.values(), isOver)) {
-      settings.send(Notification.over(group, time.now(), alike));
-      for (Finding finding : alike) told.remove(finding.id());
-      write(told);
+    for (List<Finding> alike : byCause(notified.values(), isResolved)) {
+      settings.send(Notification.ofResolved(group, env.now(), alike));
+      for (Finding finding : alike) notified.remove(finding.id());
+      write(notified);
       sent++;
     }
     return sent;
@@ -94,15 +96,16 @@ public record Notifier(Layout layout, String group, NotifySettings settings, Tim
   }
 
   private Map<String, Finding> read() throws IOException {
-    return Files.exists(layout.told())
-        ? Cbor.json()
+    return Files.exists(layout.notifiedFindingsFile())
+        ? Cbor.jsonMapper()
             .readValue(
-                Files.readAllBytes(layout.told()),
+                Files.readAllBytes(layout.notifiedFindingsFile()),
                 new TypeReference<LinkedHashMap<String, Finding>>() {})
         : new LinkedHashMap<>();
   }
 
-  private void write(Map<String, Finding> told) throws IOException {
-    SmallFile.replace(layout.told(), Cbor.json().writeValueAsBytes(told));
+  private void write(Map<String, Finding> notified) throws IOException {
+    AtomicFiles.replace(
+        layout.notifiedFindingsFile(), Cbor.jsonMapper().writeValueAsBytes(notified));
   }
 }

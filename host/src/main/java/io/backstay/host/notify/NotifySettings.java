@@ -1,8 +1,8 @@
 package io.backstay.host.notify;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.device.SmallFile;
-import io.backstay.host.group.Layout;
+import io.backstay.device.AtomicFiles;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -21,23 +21,23 @@ import java.util.concurrent.TimeUnit;
 public record NotifySettings(
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> command,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> webhook) {
-  public static final NotifySettings NOBODY =
-      new NotifySettings(Optional.empty(), Optional.empty());
-  private static final int ANSWER_SECONDS_MAX = 30;
+  public static final NotifySettings NONE = new NotifySettings(Optional.empty(), Optional.empty());
+  private static final int TIMEOUT_SECONDS = 30;
 
-  public static NotifySettings read(Layout layout) throws IOException {
-    return Files.exists(layout.notifications())
-        ? Cbor.json().readValue(Files.readAllBytes(layout.notifications()), NotifySettings.class)
-        : NOBODY;
+  public static NotifySettings read(GroupLayout layout) throws IOException {
+    return Files.exists(layout.notifySettingsFile())
+        ? Cbor.jsonMapper()
+            .readValue(Files.readAllBytes(layout.notifySettingsFile()), NotifySettings.class)
+        : NONE;
   }
 
-  public void write(Layout layout) throws IOException {
-    SmallFile.replace(layout.notifications(), Cbor.json().writeValueAsBytes(this));
+  public void write(GroupLayout layout) throws IOException {
+    AtomicFiles.replace(layout.notifySettingsFile(), Cbor.jsonMapper().writeValueAsBytes(this));
   }
 
   /** Sends the notification to all receivers, and throws if any of them did not accept it. */
   public void send(Notification notification) throws IOException, InterruptedException {
-    byte[] body = Cbor.json().writeValueAsBytes(notification);
+    byte[] body = Cbor.jsonMapper().writeValueAsBytes(notification);
     if (command.isPresent()) run(command.get(), body);
     if (webhook.isPresent()) post(webhook.get(), body);
   }
@@ -53,9 +53,9 @@ public record NotifySettings(
     } catch (IOException e) {
       // The command may ignore its input: only its exit code counts.
     }
-    if (!process.waitFor(ANSWER_SECONDS_MAX, TimeUnit.SECONDS)) {
+    if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
       process.destroyForcibly();
-      throw new IOException("'%s' did not finish within %d s".formatted(line, ANSWER_SECONDS_MAX));
+      throw new IOException("'%s' did not finish within %d s".formatted(line, TIMEOUT_SECONDS));
     }
     if (process.exitValue() != 0)
       throw new IOException("'%s' exited with code %d".formatted(line, process.exitValue()));
@@ -63,8 +63,8 @@ public record NotifySettings(
 
   private static void post(String url, byte[] body) throws IOException {
     HttpURLConnection connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
-    connection.setConnectTimeout(ANSWER_SECONDS_MAX * 1000);
-    connection.setReadTimeout(ANSWER_SECONDS_MAX * 1000);
+    connection.setConnectTimeout(TIMEOUT_SECONDS * 1000);
+    connection.setReadTimeout(TIMEOUT_SECONDS * 1000);
     connection.setRequestMethod("POST");
     connection.setRequestProperty("Content-Type", "application/json");
     connection.setDoOutput(true);

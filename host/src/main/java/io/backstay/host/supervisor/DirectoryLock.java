@@ -25,7 +25,7 @@ public final class DirectoryLock implements Closeable {
   }
 
   /** Empty if another process holds the lock. */
-  public static Optional<DirectoryLock> tryTake(Path file) throws IOException {
+  public static Optional<DirectoryLock> tryAcquire(Path file) throws IOException {
     FileChannel channel = open(file);
     try {
       FileLock lock = channel.tryLock();

@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.device.SmallFile;
+import io.backstay.device.AtomicFiles;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,13 +15,14 @@ import java.util.Optional;
  */
 public record ProcessIdentity(long pid, long startTicks, String bootId) {
   void write(Path file) throws IOException {
-    SmallFile.replace(file, Cbor.json().writeValueAsBytes(this));
+    AtomicFiles.replace(file, Cbor.jsonMapper().writeValueAsBytes(this));
   }
 
   /** Empty if the file does not exist or cannot be read. */
   static Optional<ProcessIdentity> read(Path file) {
     try {
-      return Optional.of(Cbor.json().readValue(Files.readAllBytes(file), ProcessIdentity.class));
+      return Optional.of(
+          Cbor.jsonMapper().readValue(Files.readAllBytes(file), ProcessIdentity.class));
     } catch (IOException e) {
       return Optional.empty();
     }

@@ -24,7 +24,7 @@ public final class ProcessTable {
     this.proc = proc;
   }
 
-  public static ProcessTable ofThisMachine() {
+  public static ProcessTable ofThisHost() {
     return new ProcessTable(Path.of("/proc"));
   }
 
@@ -68,7 +68,7 @@ public final class ProcessTable {
   }
 
   /** Average number of runnable processes per processor over the last minute. */
-  public double load() {
+  public double loadPerCpu() {
     try {
       String average = Files.readString(proc.resolve("loadavg")).split(" ")[0];
       return Double.parseDouble(average) / Runtime.getRuntime().availableProcessors();
@@ -78,7 +78,7 @@ public final class ProcessTable {
   }
 
   /** Whether this process is still running. Another process that reuses its id does not count. */
-  public boolean alive(ProcessIdentity process) {
+  public boolean isAlive(ProcessIdentity process) {
     return find(process.pid()).filter(process::equals).isPresent();
   }
 
@@ -88,14 +88,14 @@ public final class ProcessTable {
    * container may have a group at the same path. If the supervisor mistook such a process for its
    * server, it would not start the real one.
    */
-  public List<ProcessIdentity> withArguments(List<String> words) {
-    return withArguments(words, Optional.empty());
+  public List<ProcessIdentity> findByArguments(List<String> words) {
+    return findByArguments(words, Optional.empty());
   }
 
   /**
    * @param other another user whose processes also count
    */
-  List<ProcessIdentity> withArguments(List<String> words, Optional<String> other) {
+  List<ProcessIdentity> findByArguments(List<String> words, Optional<String> other) {
     List<ProcessIdentity> found = new ArrayList<>();
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[0-9]*")) {
       for (Path entry : entries) {

@@ -1,16 +1,16 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Member;
-import io.backstay.host.group.Ports;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.PortBlock;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ServerUser;
-import io.backstay.host.group.TemporalServer;
-import io.backstay.seam.Time;
+import io.backstay.host.group.TemporalServerSetup;
+import io.backstay.seam.Env;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.Runs;
-import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.TemporalClientConfig;
+import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,17 +28,17 @@ import org.slf4j.LoggerFactory;
  * is kept.
  */
 record TemporalDatabase(
-    Layout layout,
-    Launch launch,
+    GroupLayout layout,
+    ProcessLauncher launch,
     ServerUser user,
-    GroupFile.TemporalPlace place,
+    GroupFile.TemporalEndpoint endpoint,
     String binary,
-    Time time) {
+    Env env) {
   /** Suffixes that SQLite appends to the database name for its files. */
-  private static final List<String> PARTS = List.of("", "-wal", "-shm", "-journal");
+  private static final List<String> FILE_SUFFIXES = List.of("", "-wal", "-shm", "-journal");
 
-  private static final Duration START_MAX = Duration.ofSeconds(30);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Logger LOG = LoggerFactory.getLogger(TemporalDatabase.class);
 
   /**
@@ -47,59 +47,60 @@ record TemporalDatabase(
    * copy of the current one.
    */
   void replaceIfDamaged() throws IOException, InterruptedException {
-    Path state = layout.temporalState();
+    Path state = layout.temporalDatabaseFile();
     if (!Files.exists(state)) return;
-    if (starts(Optional.of(state)) || !starts(Optional.empty())) return;
+    if (canStart(Optional.of(state)) || !canStart(Optional.empty())) return;
     // Test the current database once more before discarding it. The first test may have failed
     // because of an unrelated fault, such as a damaged certificate, that is now repaired.
-    if (starts(Optional.of(state))) return;
-    Path aside = aside(state);
-    setAside(state, aside);
+    if (canStart(Optional.of(state))) return;
+    Path quarantined = quarantinePath(state);
+    quarantine(state, quarantined);
     LOG.error(
         "the Temporal database is damaged. The server starts with an empty database; the"
             + " damaged one was moved to {}. Schedules and running operations continue, but earlier"
             + " runs are no longer listed",
-        aside);
+        quarantined);
   }
 
   /** Renames a database, replacing any earlier one of that name. The server must be stopped. */
-  static void setAside(Path state, Path aside) throws IOException {
-    for (String part : PARTS) {
-      if (Files.exists(with(state, part)))
-        Files.move(with(state, part), with(aside, part), StandardCopyOption.ATOMIC_MOVE);
-      else if (!part.isEmpty()) Files.deleteIfExists(with(aside, part));
+  static void quarantine(Path state, Path quarantined) throws IOException {
+    for (String part : FILE_SUFFIXES) {
+      if (Files.exists(withSuffix(state, part)))
+        Files.move(
+            withSuffix(state, part), withSuffix(quarantined, part), StandardCopyOption.ATOMIC_MOVE);
+      else if (!part.isEmpty()) Files.deleteIfExists(withSuffix(quarantined, part));
     }
   }
 
-  private static Path with(Path database, String part) {
+  private static Path withSuffix(Path database, String part) {
     return database.resolveSibling(database.getFileName() + part);
   }
 
-  private static Path aside(Path state) {
+  private static Path quarantinePath(Path state) {
     for (int i = 0; ; i++) {
-      Path aside = state.resolveSibling("damaged-%d.db".formatted(i));
-      if (!Files.exists(aside)) return aside;
+      Path quarantined = state.resolveSibling("damaged-%d.db".formatted(i));
+      if (!Files.exists(quarantined)) return quarantined;
     }
   }
 
   /**
    * @param database the server starts with a copy of this database; empty to use a new one
    */
-  private boolean starts(Optional<Path> database) throws IOException, InterruptedException {
+  private boolean canStart(Optional<Path> database) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory(layout.directory(), "trial");
-    Layout trial = new Layout(directory);
-    Files.createDirectories(trial.temporal());
-    Files.createDirectories(trial.config(Member.TEMPORAL).getParent());
-    try (Ports ports = Ports.choose(1, time.random(), Ports::free)) {
-      GroupFile.TemporalPlace at = place.at(ports.list().getFirst());
-      TemporalAccess.Member identity = TemporalServer.identity(layout);
-      TemporalServer.configure(
-          trial, at, at.address(), identity, trial.temporal().resolve("members"));
-      user.give(List.of(directory));
-      for (String part : PARTS)
-        if (database.isPresent() && Files.exists(with(database.get(), part)))
-          copy(with(database.get(), part), trial.temporal());
-      return serves(trial, at, identity);
+    GroupLayout trial = new GroupLayout(directory);
+    Files.createDirectories(trial.temporalDirectory());
+    Files.createDirectories(trial.configFile(ProcessSpec.TEMPORAL).getParent());
+    try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isFree)) {
+      GroupFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
+      TemporalClientConfig.TlsIdentity identity = TemporalServerSetup.identity(layout);
+      TemporalServerSetup.configure(
+          trial, at, at.address(), identity, trial.temporalDirectory().resolve("members"));
+      user.chown(List.of(directory));
+      for (String part : FILE_SUFFIXES)
+        if (database.isPresent() && Files.exists(withSuffix(database.get(), part)))
+          copy(withSuffix(database.get(), part), trial.temporalDirectory());
+      return isServing(trial, at, identity);
     } finally {
       new ProcessBuilder("rm", "-rf", directory.toString()).start().waitFor();
     }
@@ -115,18 +116,21 @@ record TemporalDatabase(
   /** Runs the command as the server's user, so that it can write to the server's files. */
   private Process start(List<String> command) throws IOException {
     return launch.startDetached(
-        user.as(Member.TEMPORAL, command), layout.directory(), layout.printed("trial"));
+        user.commandAsUser(ProcessSpec.TEMPORAL, command),
+        layout.directory(),
+        layout.outputFile("trial"));
   }
 
-  private boolean serves(Layout trial, GroupFile.TemporalPlace at, TemporalAccess.Member identity)
+  private boolean isServing(
+      GroupLayout trial, GroupFile.TemporalEndpoint at, TemporalClientConfig.TlsIdentity identity)
       throws IOException, InterruptedException {
-    Process server = start(TemporalServer.member(trial, binary).command());
-    TemporalAccess access = new TemporalAccess(at.address(), Optional.of(identity));
-    try (Runs asking = Runs.connect(access, at.namespace(), "", time)) {
-      long deadline = time.nanos() + START_MAX.toNanos();
-      while (server.isAlive() && time.nanos() - deadline < 0) {
-        if (answers(asking)) return true;
-        time.sleep(LOOK_EVERY);
+    Process server = start(TemporalServerSetup.processSpec(trial, binary).command());
+    TemporalClientConfig access = new TemporalClientConfig(at.address(), Optional.of(identity));
+    try (TemporalRunClient asking = TemporalRunClient.connect(access, at.namespace(), "", env)) {
+      long deadline = env.nanoTime() + START_TIMEOUT.toNanos();
+      while (server.isAlive() && env.nanoTime() - deadline < 0) {
+        if (isResponding(asking)) return true;
+        env.sleep(POLL_INTERVAL);
       }
       return server.isAlive(); // A slow start does not mean that the database is damaged.
     } finally {
@@ -134,7 +138,7 @@ record TemporalDatabase(
     }
   }
 
-  private static boolean answers(Runs asking) {
+  private static boolean isResponding(TemporalRunClient asking) {
     try {
       asking.requireServing();
       return true;

@@ -23,8 +23,8 @@ class AttachmentTest {
   @Test
   void aBackendIdentifierSurvivesTheKernelAndOtherIdentifiersAreIgnored() {
     BackendId id = new BackendId("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
-    assertThat(BackendId.parse(id.text())).contains(id);
-    assertThat(BackendId.parse(id.text() + " (deleted)")).isEmpty();
+    assertThat(BackendId.parse(id.encode())).contains(id);
+    assertThat(BackendId.parse(id.encode() + " (deleted)")).isEmpty();
     assertThat(BackendId.parse("rbd:pool:image:1:2")).isEmpty();
   }
 }

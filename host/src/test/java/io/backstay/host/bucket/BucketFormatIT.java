@@ -4,16 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.StoredPoint;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BucketAddress;
-import io.backstay.seam.Time;
-import io.backstay.transfer.Transfer;
+import io.backstay.seam.Env;
+import io.backstay.transfer.TransferListener;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,22 +40,22 @@ class BucketFormatIT {
   @BeforeAll
   static void recordIfRequested(@TempDir Path group) throws Exception {
     if ("bucket".equals(System.getProperty("backstay.record")))
-      BucketRecorder.record(recorded(), new Layout(group), PASSPHRASE);
+      BucketRecorder.record(recorded(), new GroupLayout(group), PASSPHRASE);
   }
 
   private static Path recorded() {
     return Path.of("src/test/resources/recorded-bucket").toAbsolutePath();
   }
 
-  private LoneBucket open(char[] passphrase) throws Exception {
+  private StandaloneBucket open(char[] passphrase) throws Exception {
     return open(recorded(), passphrase);
   }
 
-  private LoneBucket open(Path place, char[] passphrase) throws Exception {
+  private StandaloneBucket open(Path place, char[] passphrase) throws Exception {
     var access =
-        new LoneBucket.Access(
+        new StandaloneBucket.AccessOptions(
             BucketAddress.of(place.toString()), Optional.empty(), Optional.empty());
-    return LoneBucket.open(access, passphrase, Time.system());
+    return StandaloneBucket.open(access, passphrase, Env.system());
   }
 
   @Test
@@ -64,15 +64,16 @@ class BucketFormatIT {
         ByteBuffer.allocate(3 << 20)
             .put(512, "first".getBytes(UTF_8))
             .put(2 << 20, "gone".getBytes(UTF_8));
-    try (LoneBucket bucket = open(PASSPHRASE)) {
+    try (StandaloneBucket bucket = open(PASSPHRASE)) {
       List<StoredPoint> points = bucket.points(Optional.empty()).points();
       assertThat(points).hasSize(2);
-      bucket.restore(points.getFirst(), directory.resolve("0"), Transfer.UNHEARD, 0);
+      bucket.restore(points.getFirst(), directory.resolve("0"), TransferListener.NONE, 0);
       assertThat(directory.resolve("0")).hasBinaryContent(expected.array());
       expected.put(1 << 20, "second".getBytes(UTF_8)).put(2 << 20, new byte[4]);
-      bucket.restore(points.getLast(), directory.resolve("1"), Transfer.UNHEARD, 0);
+      bucket.restore(points.getLast(), directory.resolve("1"), TransferListener.NONE, 0);
       assertThat(directory.resolve("1")).hasBinaryContent(expected.array());
-      assertThat(bucket.kit().content().catalog().orElseThrow().records().protections()).hasSize(1);
+      assertThat(bucket.kit().content().catalog().orElseThrow().records().volumeRecords())
+          .hasSize(1);
     }
   }
 
@@ -86,7 +87,7 @@ class BucketFormatIT {
         Files.setLastModifiedTime(copied, FileTime.from(received));
       }
     }
-    try (LoneBucket bucket = open(copy, PASSPHRASE)) {
+    try (StandaloneBucket bucket = open(copy, PASSPHRASE)) {
       PointIndex.Listing whole = bucket.points(Optional.empty());
       StoredPoint first = whole.points().getFirst();
       assertThat(bucket.unrecordedUploadAfter(first, whole)).isEmpty();
@@ -116,8 +117,9 @@ class BucketFormatIT {
     assertThatThrownBy(() -> open(older, PASSPHRASE))
         .hasMessageContaining("the recovery kit was written by another release");
     try (ObjectStore store =
-        ObjectStore.at(BucketAddress.of(older.toString()), Optional.empty(), Time.system())) {
-      Bucket bucket = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+        ObjectStore.open(BucketAddress.of(older.toString()), Optional.empty(), Env.system())) {
+      EncryptedBucket bucket =
+          new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
       assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ZERO))
           .hasMessageContaining("in an older format");
       assertThatThrownBy(bucket::requireMarker)

@@ -3,38 +3,38 @@ package io.backstay.host.bucket;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.backstay.authority.Signer;
-import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.BucketProbe;
-import io.backstay.bucket.Changes;
-import io.backstay.bucket.Extents;
-import io.backstay.bucket.ObjectLocks;
+import io.backstay.bucket.ChangeSource;
+import io.backstay.bucket.EncryptedBucket;
+import io.backstay.bucket.ExtentSink;
+import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectStore;
-import io.backstay.bucket.PieceMemory;
-import io.backstay.bucket.PieceUpload;
+import io.backstay.bucket.PieceBufferPool;
+import io.backstay.bucket.PieceUploader;
 import io.backstay.bucket.PointRecord;
 import io.backstay.bucket.SeriesName;
 import io.backstay.device.PathHandle;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Setup;
+import io.backstay.host.group.GroupSetup;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketSettings;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.GroupHistory;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Session;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.transfer.Transfer;
+import io.backstay.transfer.TransferListener;
 import io.backstay.twin.Brief;
-import io.backstay.wire.CatalogProof;
+import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Message;
 import io.backstay.wlog.SessionUuid;
@@ -59,15 +59,15 @@ final class BucketRecorder {
   private BucketRecorder() {}
 
   /** Replaces the bucket in {@code target} with that of a new group. */
-  static void record(Path target, Layout layout, char[] passphrase) throws Exception {
+  static void record(Path target, GroupLayout layout, char[] passphrase) throws Exception {
     try (PathHandle parent = PathHandle.createDirectories(target.getParent())) {
       parent.deleteTree(target.getFileName().toString());
     }
     Files.createDirectory(target);
-    Time time = Time.system();
+    Env env = Env.system();
     GroupFile group;
-    try (Setup setup = new Setup(layout, time)) {
-      group = setup.make(GroupOptions.DEFAULT);
+    try (GroupSetup setup = new GroupSetup(layout, env)) {
+      group = setup.create(GroupOptions.DEFAULT);
     }
     var settings =
         new BucketSettings(
@@ -80,18 +80,20 @@ final class BucketRecorder {
             HISTORY,
             Optional.empty(),
             false);
-    new BucketFiles(layout).write(settings);
+    new BucketSettingsStore(layout).write(settings);
     byte[] kit =
         RecoveryKit.of(layout.directory(), START)
-            .encrypted(KitKey.of(passphrase, time.random()), time.random());
+            .encrypt(KitKey.of(passphrase, env.random()), env.random());
 
     try (ObjectStore store =
-        ObjectStore.at(BucketAddress.of(target.toString()), Optional.empty(), time)) {
-      Bucket bucket = new Bucket(store, new BucketKey(settings.key()), time);
+        ObjectStore.open(BucketAddress.of(target.toString()), Optional.empty(), env)) {
+      EncryptedBucket bucket = new EncryptedBucket(store, new BucketKey(settings.key()), env);
       new BucketProbe(bucket).run(Duration.ZERO);
       String writer = bucket.newId() + "/";
-      store.put(Bucket.KITS + writer + bucket.newId(), ByteBuffer.wrap(kit), Optional.empty());
-      bucket.write(Bucket.CATALOGS + writer, catalog(layout, group).encode(), Optional.empty());
+      store.put(
+          EncryptedBucket.KITS + writer + bucket.newId(), ByteBuffer.wrap(kit), Optional.empty());
+      bucket.write(
+          EncryptedBucket.CATALOGS + writer, catalog(layout, group).encode(), Optional.empty());
       var series = new SeriesName(bucket.key().pseudonym(VOLUME), bucket.newId());
       String full =
           upload(bucket, series, 0, Optional.empty(), Map.of(512, "first", 2 * MIB, "gone"));
@@ -99,13 +101,13 @@ final class BucketRecorder {
     }
   }
 
-  private static CatalogCopy catalog(Layout layout, GroupFile group) throws IOException {
+  private static CatalogCopy catalog(GroupLayout layout, GroupFile group) throws IOException {
     Signer signer =
         Signer.load(
-            layout.certificates().resolve("c0-signing.key"),
-            layout.certificates().resolve("c0-signing.crt"));
+            layout.certificatesDirectory().resolve("c0-signing.key"),
+            layout.certificatesDirectory().resolve("c0-signing.crt"));
     var volume =
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume(VOLUME)
             .kind(VolumeKind.PLAIN)
@@ -117,24 +119,29 @@ final class BucketRecorder {
             .build();
     var records =
         Brief.catalogRecords(
-            new CatalogMark(new History(HISTORY, List.of()), 1),
+            new CatalogVersion(new GroupHistory(HISTORY, List.of()), 1),
             group.group(),
             group.servers(),
             List.of(signer.sign(volume)),
             List.of());
     return new CatalogCopy(
-        START, records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records)))));
+        START, records.withProof(signer.sign(Cbor.write(CatalogDigest.of(records)))));
   }
 
   /** Returns the id of the upload. */
   private static String upload(
-      Bucket bucket, SeriesName series, long gid, Optional<String> base, Map<Integer, String> texts)
+      EncryptedBucket bucket,
+      SeriesName series,
+      long gid,
+      Optional<String> base,
+      Map<Integer, String> texts)
       throws Exception {
     Instant time = START.plusSeconds(gid);
-    var point = new Point(gid, time, Optional.empty(), true, 3 * MIB, 0, Point.Proof.FROZEN);
+    var point =
+        new Point(gid, time, Optional.empty(), true, 3 * MIB, 0, Point.ConsistencyProof.FROZEN);
     var origin =
         new Message.LogOrigin(
-            new Session(1, new SessionUuid(1, 1), Optional.of(0L), 0),
+            new LogSession(1, new SessionUuid(1, 1), Optional.of(0L), 0),
             Brief.cut(1, 0, gid, time, Optional.empty(), true, Optional.empty()));
     var empty =
         new PointRecord(
@@ -149,34 +156,34 @@ final class BucketRecorder {
             base,
             PointRecord.Pieces.NONE);
     var upload =
-        new PieceUpload(
+        new PieceUploader(
             bucket,
-            new PieceMemory(BufferPool::aligned),
-            PieceUpload.Limits.DEFAULT,
-            new ObjectLocks(bucket, Duration.ZERO),
-            Transfer.UNHEARD,
+            new PieceBufferPool(BufferPool::allocateAligned),
+            PieceUploader.Limits.DEFAULT,
+            new ObjectLockPolicy(bucket, Duration.ZERO),
+            TransferListener.NONE,
             0);
     PointRecord record =
-        upload.run(new PieceUpload.Progress(empty, 0), new TextSectors(texts), _ -> {});
-    bucket.write(series.records(record.id()), Cbor.write(record), Optional.empty());
+        upload.upload(new PieceUploader.Progress(empty, 0), new TextSectors(texts), _ -> {});
+    bucket.write(series.recordPrefix(record.id()), Cbor.write(record), Optional.empty());
     return record.id();
   }
 
   /** Sectors that begin with a text, by offset. An empty text zeroes the sector. */
-  private record TextSectors(Map<Integer, String> texts) implements Changes {
+  private record TextSectors(Map<Integer, String> texts) implements ChangeSource {
     @Override
-    public Span at(long offset) {
+    public Span spanAt(long offset) {
       return new Span(offset, offset + MIB, false);
     }
 
     @Override
-    public void read(Span span, ByteBuffer scratch, Extents receiver) throws IOException {
+    public void read(Span span, ByteBuffer scratch, ExtentSink receiver) throws IOException {
       for (var text : texts.entrySet()) {
         int offset = text.getKey();
         if (offset < span.from() || offset >= span.to()) continue;
-        if (text.getValue().isEmpty()) receiver.zeroes(offset, 512);
+        if (text.getValue().isEmpty()) receiver.writeZeroes(offset, 512);
         else
-          receiver.data(
+          receiver.writeData(
               offset,
               scratch.clear().put(Arrays.copyOf(text.getValue().getBytes(UTF_8), 512)).flip());
       }

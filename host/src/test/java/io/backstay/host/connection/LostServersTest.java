@@ -3,8 +3,8 @@ package io.backstay.host.connection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.ServerDirectory;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.nio.file.Files;
@@ -26,7 +26,7 @@ class LostServersTest {
           "g",
           "n0",
           Instant.EPOCH,
-          new GroupFile.TemporalPlace("t:1", "", "n", false),
+          new GroupFile.TemporalEndpoint("t:1", "", "n", false),
           List.of(
               new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
               new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", ""),
@@ -37,14 +37,14 @@ class LostServersTest {
           Map.of());
 
   @TempDir private Path directory;
-  private Layout layout;
+  private GroupLayout layout;
 
   @BeforeEach
   void make() throws Exception {
-    layout = new Layout(directory);
-    layout.make();
+    layout = new GroupLayout(directory);
+    layout.createDirectories();
     for (ServerRecord server : GROUP.servers()) {
-      new ServerDirectory(layout, server.name()).claim();
+      new ServerDirectoryCheck(layout, server.name()).claim();
       Files.createDirectories(layout.serverDirectory(server.name()).resolve("archive/volumes/v"));
     }
   }
@@ -60,8 +60,8 @@ class LostServersTest {
     move("x", "a1");
     LostServers lost = LostServers.find(layout, GROUP);
     assertThat(lost.names()).isEmpty();
-    assertThat(lost.missing().get("a0").isElsewhere()).isTrue();
-    assertThat(lost.missing().get("a1").isElsewhere()).isTrue();
+    assertThat(lost.missingDirectories().get("a0").isElsewhere()).isTrue();
+    assertThat(lost.missingDirectories().get("a1").isElsewhere()).isTrue();
   }
 
   @Test

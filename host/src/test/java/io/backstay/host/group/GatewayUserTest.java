@@ -2,7 +2,7 @@ package io.backstay.host.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.GivenCommand;
+import io.backstay.model.AuditEntry;
 import io.backstay.server.CatalogCopy;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,13 +15,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Root ignores the files that a compromised gateway plants in its own directories (rule W15). */
 class GatewayUserTest {
   @TempDir private Path directory;
-  private Layout layout;
+  private GroupLayout layout;
 
   @BeforeEach
   void adoptGateway() throws IOException {
-    layout = new Layout(directory);
-    Files.createDirectories(layout.ownLogs("g0").getParent());
-    Files.createSymbolicLink(layout.ownLogs("g0"), new GatewayUser(layout).copies().ownLogs("g0"));
+    layout = new GroupLayout(directory);
+    Files.createDirectories(layout.serverLogDirectory("g0").getParent());
+    Files.createSymbolicLink(
+        layout.serverLogDirectory("g0"), new GatewayUser(layout).copies().serverLogDirectory("g0"));
   }
 
   private Path plant(String server, String file) throws IOException {
@@ -30,27 +31,28 @@ class GatewayUserTest {
 
   @Test
   void aRecoveryKitOfAGatewayIsNeverRead() throws IOException {
-    plant("g0", KitCopies.FILE);
-    Path real = plant("a0", KitCopies.FILE);
+    plant("g0", KitCopyStore.FILE);
+    Path real = plant("a0", KitCopyStore.FILE);
 
-    assertThat(KitCopies.files(layout)).containsExactly(real);
+    assertThat(KitCopyStore.files(layout)).containsExactly(real);
   }
 
   @Test
   void itsCopyOfTheCatalogCountsOnlyOnAHostWithoutOtherServers() throws IOException {
     Path copy = plant("g0", CatalogCopy.FILE);
-    assertThat(new CatalogCopies(layout, "g").files()).containsExactly(copy);
+    assertThat(new CatalogCopyFinder(layout, "g").files()).containsExactly(copy);
 
     Files.createDirectories(layout.serverDirectory("a0"));
-    assertThat(new CatalogCopies(layout, "g").files()).isEmpty();
+    assertThat(new CatalogCopyFinder(layout, "g").files()).isEmpty();
   }
 
   @Test
   void aGatewayCannotAddToTheLogOfCommands() throws IOException {
-    Files.createSymbolicLink(layout.ownLogs("g1"), Files.createDirectory(directory.resolve("own")));
-    CommandLog.ofServer(layout, "g1")
-        .add(new GivenCommand(Instant.EPOCH, "root", "h", "forged", 0));
+    Files.createSymbolicLink(
+        layout.serverLogDirectory("g1"), Files.createDirectory(directory.resolve("own")));
+    FileAuditLog.ofServer(layout, "g1")
+        .add(new AuditEntry(Instant.EPOCH, "root", "h", "forged", 0));
 
-    assertThat(new CommandLog(layout).newest(10)).isEmpty();
+    assertThat(new FileAuditLog(layout).newest(10)).isEmpty();
   }
 }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.backstay.device.OwnDirectory;
-import io.backstay.model.RefusedException;
+import io.backstay.device.DirectoryOwnerCheck;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -26,22 +26,23 @@ class OwnDirectoryIT {
     return Files.setPosixFilePermissions(made, PosixFilePermissions.fromString(mode));
   }
 
-  private static void giveAway(Path path) throws IOException {
+  private static void giveUnreachable(Path path) throws IOException {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     Files.setAttribute(path, "unix:uid", NOBODY, LinkOption.NOFOLLOW_LINKS);
   }
 
   private static void assertRefused(Path directory, String why) {
-    assertThatThrownBy(() -> OwnDirectory.require(directory))
+    assertThatThrownBy(() -> DirectoryOwnerCheck.requireSecure(directory))
         .isInstanceOfSatisfying(
-            RefusedException.class, e -> assertThat(e.refusal().found()).contains(why));
+            BackstayException.class, e -> assertThat(e.error().found()).contains(why));
   }
 
   @Test
   void ourOwnDirectoryIsUsedEvenIfOthersCanReadIt() throws IOException {
     Path own = make("own", "rwxr-xr-x");
-    assertThatCode(() -> OwnDirectory.require(own)).doesNotThrowAnyException();
-    assertThatCode(() -> OwnDirectory.require(own.resolve("not/yet"))).doesNotThrowAnyException();
+    assertThatCode(() -> DirectoryOwnerCheck.requireSecure(own)).doesNotThrowAnyException();
+    assertThatCode(() -> DirectoryOwnerCheck.requireSecure(own.resolve("not/yet")))
+        .doesNotThrowAnyException();
   }
 
   @Test
@@ -53,7 +54,7 @@ class OwnDirectoryIT {
   @Test
   void anotherUsersDirectoryIsRefused() throws IOException {
     Path theirs = make("theirs", "rwxr-xr-x");
-    giveAway(theirs);
+    giveUnreachable(theirs);
     assertRefused(theirs, "belongs to nobody");
     assertRefused(make("theirs/ours", "rwx------"), "belongs to nobody");
   }
@@ -63,12 +64,12 @@ class OwnDirectoryIT {
     Path shared = make("shared", "rwxrwxrwx");
     Files.setAttribute(shared, "unix:mode", 01777);
     Path ours = make("shared/ours", "rwx------");
-    assertThatCode(() -> OwnDirectory.require(ours)).doesNotThrowAnyException();
+    assertThatCode(() -> DirectoryOwnerCheck.requireSecure(ours)).doesNotThrowAnyException();
     assertRefused(shared, "every user can write");
 
     Path link = Files.createSymbolicLink(shared.resolve("link"), ours);
-    assertThatCode(() -> OwnDirectory.require(link)).doesNotThrowAnyException();
-    giveAway(link);
+    assertThatCode(() -> DirectoryOwnerCheck.requireSecure(link)).doesNotThrowAnyException();
+    giveUnreachable(link);
     assertRefused(link, "belongs to nobody");
   }
 

@@ -2,7 +2,7 @@ package io.backstay.host.kit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.twin.FuzzCorpus;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -13,9 +13,9 @@ public class KitFuzzTest {
   public static void fuzzerTestOneInput(byte[] input) {
 
     try {
-      assertThat(RecoveryKit.unpacked(input).files().keySet())
+      assertThat(RecoveryKit.unpack(input).files().keySet())
           .allMatch(name -> Path.of("/group").resolve(name).normalize().startsWith("/group"));
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       // The kit is refused.
     }
   }

@@ -36,11 +36,11 @@ class RecoveryKitIT {
   }
 
   private byte[] kit(KitKey key) throws IOException {
-    return RecoveryKit.of(group, NOON).encrypted(key, new Random(1));
+    return RecoveryKit.of(group, NOON).encrypt(key, new Random(1));
   }
 
   private static RecoveryKit read(byte[] file, String passphrase) throws Exception {
-    return RecoveryKit.decrypted(file, RecoveryKit.key(file, passphrase.toCharArray()));
+    return RecoveryKit.decrypt(file, RecoveryKit.deriveKey(file, passphrase.toCharArray()));
   }
 
   @Test
@@ -51,8 +51,8 @@ class RecoveryKitIT {
     Files.createDirectories(empty.resolve("configs"));
     Files.writeString(empty.resolve("configs/a0.json"), "{\"half");
     RecoveryKit read = read(file, new String(PASSPHRASE));
-    assertThat(read.made()).isEqualTo(NOON);
-    assertThat(read.group()).isEqualTo("g1");
+    assertThat(read.createdAt()).isEqualTo(NOON);
+    assertThat(read.groupId()).isEqualTo("g1");
     assertThat(read.restore(empty))
         .containsExactly("configs/a0.json", "operator/catalog-copy", "operator/x");
     assertThat(empty.resolve("configs/a0.json")).hasContent("{}");
@@ -99,8 +99,8 @@ class RecoveryKitIT {
   void onlyTheCopyOfTheCatalogMayDiffer() throws Exception {
     RecoveryKit before = RecoveryKit.of(group, NOON);
     write("operator/catalog-copy", "2");
-    assertThat(RecoveryKit.of(group, NOON).isSameAs(before)).isTrue();
+    assertThat(RecoveryKit.of(group, NOON).hasSameFiles(before)).isTrue();
     write("operator/x", "y");
-    assertThat(RecoveryKit.of(group, NOON).isSameAs(before)).isFalse();
+    assertThat(RecoveryKit.of(group, NOON).hasSameFiles(before)).isFalse();
   }
 }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.notify.Notifier.Scope;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.wire.Cbor;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,27 +25,28 @@ class NotifierScopeTest {
   @TempDir private Path directory;
 
   /** One round while these servers are away. Returns the text of each notification. */
-  private List<String> round(Scope scope, String... away) throws Exception {
-    Layout layout = new Layout(directory);
-    Files.createDirectories(layout.told().getParent());
+  private List<String> round(Scope scope, String... unreachable) throws Exception {
+    GroupLayout layout = new GroupLayout(directory);
+    Files.createDirectories(layout.notifiedFindingsFile().getParent());
     Path sent = Files.writeString(directory.resolve("sent"), "");
     var settings =
         new NotifySettings(Optional.of("(cat; echo) >> '%s'".formatted(sent)), Optional.empty());
-    List<Finding> findings = Stream.of(away).map(NotifierScopeTest::away).toList();
-    Time withoutDelay =
-        new OtherTime(Time.system()) {
+    List<Finding> findings = Stream.of(unreachable).map(NotifierScopeTest::unreachable).toList();
+    Env withoutDelay =
+        new ForwardingEnv(Env.system()) {
           @Override
           public void sleep(Duration duration) {}
         };
-    Notifier.Look look = () -> new DoctorReport(Instant.EPOCH, findings, List.of());
-    new Notifier(layout, "g", settings, withoutDelay, look).run(scope);
+    Notifier.FindingSource findingSource =
+        () -> new DoctorReport(Instant.EPOCH, findings, List.of());
+    new Notifier(layout, "g", settings, withoutDelay, findingSource).run(scope);
     List<String> texts = new ArrayList<>();
     for (String line : Files.readAllLines(sent))
-      texts.add(Cbor.json().readTree(line).path("text").asText());
+      texts.add(Cbor.jsonMapper().readTree(line).path("text").asText());
     return texts;
   }
 
-  private static Finding away(String server) {
+  private static Finding unreachable(String server) {
     return new Finding(
         "away/" + server,
         "away",
@@ -64,7 +65,7 @@ class NotifierScopeTest {
 
   @Test
   void aNewFindingIsSentOnlyOnceTheHostIsActive() throws Exception {
-    assertThat(round(Scope.ONLY_TOLD, "a0")).isEmpty();
+    assertThat(round(Scope.ONLY_NOTIFIED, "a0")).isEmpty();
     assertThat(round(Scope.ALL, "a0")).singleElement().asString().contains("a0 away: no answer");
   }
 
@@ -72,8 +73,8 @@ class NotifierScopeTest {
   void aFormerlyActiveHostReportsOnlyTheEndOfItsOwnFindings() throws Exception {
     assertThat(round(Scope.ALL, "a0")).hasSize(1);
 
-    assertThat(round(Scope.ONLY_TOLD, "a0", "a1")).isEmpty();
-    assertThat(round(Scope.ONLY_TOLD, "a1")).containsExactly("Backstay a0 away: resolved");
-    assertThat(round(Scope.ONLY_TOLD)).isEmpty();
+    assertThat(round(Scope.ONLY_NOTIFIED, "a0", "a1")).isEmpty();
+    assertThat(round(Scope.ONLY_NOTIFIED, "a1")).containsExactly("Backstay a0 away: resolved");
+    assertThat(round(Scope.ONLY_NOTIFIED)).isEmpty();
   }
 }

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
-import io.backstay.host.group.Layout;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -30,7 +30,7 @@ class NotifierTest {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
 
   @TempDir private Path directory;
-  private final Deque<List<String>> looks = new ArrayDeque<>();
+  private final Deque<List<String>> polls = new ArrayDeque<>();
 
   @BeforeEach
   void prepare() throws IOException {
@@ -54,23 +54,23 @@ class NotifierTest {
         List.of());
   }
 
-  private int look(String command, List<String> first, List<String> second) throws Exception {
-    looks.clear();
-    looks.addAll(List.of(first, second));
+  private int poll(String command, List<String> first, List<String> second) throws Exception {
+    polls.clear();
+    polls.addAll(List.of(first, second));
     return new Notifier(
-            new Layout(directory),
+            new GroupLayout(directory),
             "g",
             new NotifySettings(Optional.of(command), Optional.empty()),
             withoutWaiting(),
             () ->
                 new DoctorReport(
-                    NOON, looks.poll().stream().map(NotifierTest::finding).toList(), List.of()))
+                    NOON, polls.poll().stream().map(NotifierTest::finding).toList(), List.of()))
         .run(Notifier.Scope.ALL);
   }
 
   /** A clock on which every sleep returns immediately. */
-  private static Time withoutWaiting() {
-    return new OtherTime(Time.system()) {
+  private static Env withoutWaiting() {
+    return new ForwardingEnv(Env.system()) {
       @Override
       public Instant now() {
         return NOON;
@@ -89,7 +89,7 @@ class NotifierTest {
 
   private static JsonNode json(String line) {
     try {
-      return Cbor.json().readTree(line);
+      return Cbor.jsonMapper().readTree(line);
     } catch (IOException e) {
       throw new AssertionError(e);
     }
@@ -98,10 +98,10 @@ class NotifierTest {
   @Test
   void eachFindingIsReportedOnceWhenItStartsAndOnceWhenItEnds() throws Exception {
     String command = "cat >> %1$s/sent; echo >> %1$s/sent".formatted(directory);
-    assertThat(look(command, List.of("x"), List.of("x"))).isEqualTo(1);
-    assertThat(look(command, List.of("x"), List.of("x"))).isZero();
-    assertThat(look(command, List.of(), List.of())).isEqualTo(1);
-    assertThat(look(command, List.of(), List.of())).isZero();
+    assertThat(poll(command, List.of("x"), List.of("x"))).isEqualTo(1);
+    assertThat(poll(command, List.of("x"), List.of("x"))).isZero();
+    assertThat(poll(command, List.of(), List.of())).isEqualTo(1);
+    assertThat(poll(command, List.of(), List.of())).isZero();
     assertThat(sent())
         .extracting(one -> one.path("event").asText())
         .containsExactly("found", "over");
@@ -112,8 +112,8 @@ class NotifierTest {
   void findingsOnOneServerShareOneNotification() throws Exception {
     String command = "cat >> %1$s/sent; echo >> %1$s/sent".formatted(directory);
 
-    assertThat(look(command, List.of("x", "y", "z"), List.of("x", "y", "z"))).isEqualTo(1);
-    assertThat(look(command, List.of(), List.of())).isEqualTo(1);
+    assertThat(poll(command, List.of("x", "y", "z"), List.of("x", "y", "z"))).isEqualTo(1);
+    assertThat(poll(command, List.of(), List.of())).isEqualTo(1);
 
     assertThat(sent())
         .extracting(one -> one.path("related").toString())
@@ -123,13 +123,13 @@ class NotifierTest {
 
   @Test
   void aServerRestartIsNotReported() throws Exception {
-    assertThat(look("false", List.of("x"), List.of())).isZero();
+    assertThat(poll("false", List.of("x"), List.of())).isZero();
   }
 
   @Test
   void aFailedNotificationIsRetriedNextTime() throws Exception {
-    assertThatThrownBy(() -> look("exit 3", List.of("x"), List.of("x")))
+    assertThatThrownBy(() -> poll("exit 3", List.of("x"), List.of("x")))
         .hasMessageContaining("exited with code 3");
-    assertThat(look("true", List.of("x"), List.of("x"))).isEqualTo(1);
+    assertThat(poll("true", List.of("x"), List.of("x"))).isEqualTo(1);
   }
 }

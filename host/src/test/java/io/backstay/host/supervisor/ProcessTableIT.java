@@ -50,9 +50,9 @@ class ProcessTableIT {
   void aRecycledProcessIdIsNotMistakenForTheEarlierProcess() throws IOException {
     process(42, "java", 'S', 777);
     ProcessIdentity before = table.find(42).orElseThrow();
-    assertThat(table.alive(before)).isTrue();
+    assertThat(table.isAlive(before)).isTrue();
     process(42, "sshd", 'S', 999);
-    assertThat(table.alive(before)).isFalse();
+    assertThat(table.isAlive(before)).isFalse();
   }
 
   @Test
@@ -60,7 +60,7 @@ class ProcessTableIT {
     process(42, "java", 'S', 777);
     ProcessIdentity before = table.find(42).orElseThrow();
     Files.writeString(proc.resolve("sys/kernel/random/boot_id"), "boot-2\n");
-    assertThat(table.alive(before)).isFalse();
+    assertThat(table.isAlive(before)).isFalse();
   }
 
   @Test
@@ -100,7 +100,7 @@ class ProcessTableIT {
     process(50, "java", 'S', 1, "java", "server", "run", "--config", "/d/configs/a0.json");
     process(51, "java", 'S', 2, "java", "server", "run", "--config", "/d/configs/a0.json.bak");
     process(49, "vi", 'S', 3, "vi", "/d/configs/a0.json");
-    assertThat(table.withArguments(List.of("server", "run", "--config", "/d/configs/a0.json")))
+    assertThat(table.findByArguments(List.of("server", "run", "--config", "/d/configs/a0.json")))
         .containsExactly(new ProcessIdentity(50, 1, "boot-1"));
   }
 
@@ -110,7 +110,7 @@ class ProcessTableIT {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     process(50, "sleep", 'S', 1, "server", "run", "--config", "/d/configs/a0.json");
     Files.setAttribute(proc.resolve("50"), "unix:uid", 61184);
-    assertThat(table.withArguments(List.of("--config", "/d/configs/a0.json"))).isEmpty();
+    assertThat(table.findByArguments(List.of("--config", "/d/configs/a0.json"))).isEmpty();
   }
 
   /** The container has a group at the same path. */
@@ -122,7 +122,7 @@ class ProcessTableIT {
       Files.createSymbolicLink(
           Files.createDirectories(proc.resolve(one).resolve("ns")).resolve("pid"),
           Path.of(one.equals("50") ? "pid:[2]" : "pid:[1]"));
-    assertThat(table.withArguments(List.of("--config", "/d/configs/a0.json")))
+    assertThat(table.findByArguments(List.of("--config", "/d/configs/a0.json")))
         .extracting(ProcessIdentity::pid)
         .containsExactly(51L);
   }
@@ -130,6 +130,6 @@ class ProcessTableIT {
   @Test
   void thisProcessIsFoundInTheRealTable() {
     long pid = ProcessHandle.current().pid();
-    assertThat(ProcessTable.ofThisMachine().find(pid).map(ProcessIdentity::pid)).contains(pid);
+    assertThat(ProcessTable.ofThisHost().find(pid).map(ProcessIdentity::pid)).contains(pid);
   }
 }

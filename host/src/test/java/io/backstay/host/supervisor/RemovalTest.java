@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Layout;
-import io.backstay.host.group.Setup;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,11 +28,11 @@ import org.junit.jupiter.api.io.TempDir;
 /** A server on this host leaves the group (rule R9). */
 class RemovalTest {
   @TempDir private Path directory;
-  private Layout layout;
+  private GroupLayout layout;
 
   @BeforeEach
   void make() throws Exception {
-    layout = new Layout(directory.resolve("group"));
+    layout = new GroupLayout(directory.resolve("group"));
     up(2);
   }
 
@@ -45,12 +45,12 @@ class RemovalTest {
             Map.of(Role.ARCHIVE, archives),
             Map.of(),
             false);
-    return new Setup(layout, Time.system(), port -> true)
-        .make(options).servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+    return new GroupSetup(layout, Env.system(), port -> true)
+        .create(options).servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
   }
 
   /** A catalog with fixed answers. */
-  private record Answering(Reply reply) implements Servers {
+  private record Answering(Reply reply) implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
       if (reply == null) throw new IOException("killed");
@@ -64,8 +64,8 @@ class RemovalTest {
   }
 
   private void remove(Reply reply) throws Exception {
-    var processes = new Processes(layout, ProcessTable.ofThisMachine());
-    new ServerRemoval(layout, new Stop(processes, Time.system()))
+    var processes = new ProcessRegistry(layout, ProcessTable.ofThisHost());
+    new ServerRemover(layout, new ProcessStopper(processes, Env.system()))
         .remove("a0", new Answering(reply), _ -> {});
   }
 
@@ -73,15 +73,15 @@ class RemovalTest {
   void aLaterUpNeitherRestoresTheServerNorReusesItsName() throws Exception {
     remove(new Reply.Done());
     assertThat(up(1)).containsExactly("a1");
-    assertThat(layout.config("a0")).doesNotExist();
+    assertThat(layout.configFile("a0")).doesNotExist();
     assertThat(up(2)).containsExactly("a1", "a2");
   }
 
   @Test
   void aServerThatIsStillNeededIsNotRemoved() throws Exception {
-    var refused = new RefusedException(RefusalCode.WRONG_STATE, "a0 is still needed").refusal();
+    var refused = new BackstayException(ErrorCode.WRONG_STATE, "a0 is still needed").error();
     assertThatThrownBy(() -> remove(new Reply.Refused(refused)))
-        .isInstanceOf(RefusedException.class);
+        .isInstanceOf(BackstayException.class);
     assertThat(up(2)).containsExactly("a0", "a1");
     assertThat(GroupFile.read(layout).removed()).isEmpty();
   }

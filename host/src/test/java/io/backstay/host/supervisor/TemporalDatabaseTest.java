@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.Launch;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ServerUser;
-import io.backstay.host.group.Setup;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,21 +26,21 @@ import org.junit.jupiter.api.io.TempDir;
 
 class TemporalDatabaseTest {
   @TempDir private Path directory;
-  private Layout layout;
+  private GroupLayout layout;
   private GroupFile group;
 
   @BeforeEach
   void createGroup() throws Exception {
-    layout = new Layout(directory.resolve("group"));
-    try (Setup setup = new Setup(layout, Time.system())) {
-      group = setup.make(GroupOptions.DEFAULT);
+    layout = new GroupLayout(directory.resolve("group"));
+    try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
+      group = setup.create(GroupOptions.DEFAULT);
     }
   }
 
-  private TemporalDatabase database(String binary, Time time) {
-    Launch launch = new Launch(List.of(), Map.of(), Optional.empty());
+  private TemporalDatabase database(String binary, Env env) {
+    ProcessLauncher launch = new ProcessLauncher(List.of(), Map.of(), Optional.empty());
     ServerUser user = new ServerUser(layout, group, Set.of());
-    return new TemporalDatabase(layout, launch, user, group.temporal(), binary, time);
+    return new TemporalDatabase(layout, launch, user, group.temporal(), binary, env);
   }
 
   /**
@@ -48,11 +48,11 @@ class TemporalDatabaseTest {
    */
   @Test
   void aDatabaseThatCannotBeCopiedIsNotReplaced() throws Exception {
-    Files.createDirectory(layout.temporalState()); // 'cp' refuses a directory
-    assertThatThrownBy(database("false", Time.system())::replaceIfDamaged)
+    Files.createDirectory(layout.temporalDatabaseFile()); // 'cp' refuses a directory
+    assertThatThrownBy(database("false", Env.system())::replaceIfDamaged)
         .isInstanceOf(IOException.class)
         .hasMessageContaining("could not be copied");
-    assertThat(layout.temporalState()).exists();
+    assertThat(layout.temporalDatabaseFile()).exists();
   }
 
   @Test
@@ -71,21 +71,21 @@ class TemporalDatabaseTest {
             .formatted(failed, running));
     Files.setPosixFilePermissions(failsOnce, PosixFilePermissions.fromString("rwx------"));
     // The fake server never responds, so advance the clock past the startup timeout.
-    Time impatient =
-        new OtherTime(Time.system()) {
+    Env impatient =
+        new ForwardingEnv(Env.system()) {
           private Duration skipped = Duration.ZERO;
 
           @Override
-          public synchronized long nanos() {
+          public synchronized long nanoTime() {
             if (Files.exists(running)) skipped = skipped.plusMinutes(1);
-            return time.nanos() + skipped.toNanos();
+            return delegate.nanoTime() + skipped.toNanos();
           }
         };
-    Files.writeString(layout.temporalState(), "runs");
+    Files.writeString(layout.temporalDatabaseFile(), "runs");
 
     database(failsOnce.toString(), impatient).replaceIfDamaged();
 
     assertThat(running).exists();
-    assertThat(layout.temporalState()).hasContent("runs");
+    assertThat(layout.temporalDatabaseFile()).hasContent("runs");
   }
 }

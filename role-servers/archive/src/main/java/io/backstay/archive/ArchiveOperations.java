@@ -1,46 +1,46 @@
 package io.backstay.archive;
 
-import io.backstay.archive.bucket.BucketTasks;
-import io.backstay.archive.bucket.Buckets;
+import io.backstay.archive.bucket.BucketRegistry;
+import io.backstay.archive.bucket.BucketTaskRunner;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.intake.Intakes;
-import io.backstay.archive.points.ArchiveParts;
-import io.backstay.archive.points.EarlierVolumes;
-import io.backstay.archive.points.PointImages;
-import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.intake.ImageIngestService;
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.StaleVolumeDetector;
 import io.backstay.archive.repair.HealWork;
-import io.backstay.archive.repair.RestoreDrillRun;
-import io.backstay.archive.repair.SourceProofWork;
-import io.backstay.archive.repair.VerifyRun;
+import io.backstay.archive.repair.PointVerifier;
+import io.backstay.archive.repair.RestoreDrillRunner;
+import io.backstay.archive.repair.VerifySourceWork;
 import io.backstay.archive.retention.ApplyWork;
-import io.backstay.archive.retention.DeletedVolumes;
-import io.backstay.archive.retention.Locks;
+import io.backstay.archive.retention.DeletePointWork;
 import io.backstay.archive.retention.MergeWork;
-import io.backstay.archive.retention.PointDeletion;
-import io.backstay.archive.retention.RemovalCheck;
+import io.backstay.archive.retention.RemovalValidator;
 import io.backstay.archive.retention.RetainWork;
+import io.backstay.archive.retention.RetentionLocker;
 import io.backstay.archive.retention.SetRetentionWork;
+import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
+import io.backstay.model.BackstayException;
 import io.backstay.model.BucketWork;
-import io.backstay.model.Heal;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.HealRequest;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
-import io.backstay.model.RestoreDrill;
-import io.backstay.model.Scrub;
-import io.backstay.model.VerifySource;
+import io.backstay.model.RestoreDrillRequest;
+import io.backstay.model.ScrubRequest;
+import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.server.RoleParts;
-import io.backstay.target.Targets;
+import io.backstay.server.ServerContext;
+import io.backstay.target.RestoreTargetService;
 import io.backstay.volume.LedgerEntry;
-import io.backstay.volume.OperationRole;
-import io.backstay.volume.Task.Assigned;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.OperationHandler;
+import io.backstay.volume.OperationTask.BoundTask;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -49,184 +49,194 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 
-/** The operations of an archive. {@link #assign} lists them. */
-public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
-  private final RoleParts parts;
-  private final VolumeStore<ArchiveVolume> store;
-  private final Intakes intakes;
-  private final AddCopy adds;
-  private final UpdateCopy<Work.Resize> resizes;
-  private final UpdateCopy<Work.SetVolume> sets;
-  private final ClearWork clears;
-  private final HeldPointWork<Work.Restore> restores;
-  private final HeldPointWork<Work.Verify> verifies;
-  private final HeldPointWork<RestoreDrill> drills;
-  private final SourceProofWork proofs;
-  private final HealWork healings;
+/** The operations of an archive. {@link #taskFor} lists them. */
+public final class ArchiveOperations implements OperationHandler<ArchiveVolume> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final ImageIngestService ingestService;
+  private final AddVolumeWork addWork;
+  private final UpdateVolumeWork<Work.Resize> resizeWork;
+  private final UpdateVolumeWork<Work.SetVolume> setVolumeWork;
+  private final ClearVolumeWork clearWork;
+  private final ReadPointWork<Work.Restore> restoreWork;
+  private final ReadPointWork<Work.Verify> verifyWork;
+  private final ReadPointWork<RestoreDrillRequest> drillWork;
+  private final VerifySourceWork verifySourceWork;
+  private final HealWork healWork;
   private final Scrubber scrubber;
-  private final ApplyWork applies;
-  private final MergeWork merges;
-  private final PointDeletion deletions;
-  private final ReplicateWork replications;
-  private final SetRetentionWork policies;
-  private final RetainWork retentions;
-  private final BucketTasks bucketTasks;
-  private final Locks locks;
-  private final EarlierVolumes earlier;
+  private final ApplyWork applyWork;
+  private final MergeWork mergeWork;
+  private final DeletePointWork deletePointWork;
+  private final ReplicateWork replicateWork;
+  private final SetRetentionWork setRetentionWork;
+  private final RetainWork retainWork;
+  private final BucketTaskRunner bucketWork;
+  private final RetentionLocker locks;
+  private final StaleVolumeDetector staleVolumes;
 
   public ArchiveOperations(
-      RoleParts parts,
-      VolumeStore<ArchiveVolume> store,
-      Intakes intakes,
-      Targets targets,
-      VolumeHistories histories,
-      PointImages points,
-      EarlierVolumes earlier,
-      DeletedVolumes deleted,
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      ImageIngestService ingestService,
+      RestoreTargetService targets,
+      DiffStoreRegistry diffStores,
+      PointResolver points,
+      StaleVolumeDetector staleVolumes,
+      VolumeTrash deleted,
       Scrubber scrubber,
-      Buckets buckets) {
+      BucketRegistry buckets) {
     this.scrubber = scrubber;
-    this.earlier = earlier;
-    this.parts = parts;
+    this.staleVolumes = staleVolumes;
+    this.context = context;
     this.store = store;
-    this.intakes = intakes;
-    RemovalCheck admission = new RemovalCheck(parts);
-    this.adds = new AddCopy(parts, store, deleted, buckets);
-    this.resizes =
-        new UpdateCopy<>(parts, record -> new WorkResult.VolumeResized(record.sizeBytes()));
-    this.sets = new UpdateCopy<>(parts, record -> new WorkResult.VolumeSet(record.version()));
-    this.clears = new ClearWork(parts, store, histories, points, admission, deleted);
-    this.restores =
-        new HeldPointWork<>(
-            parts,
+    this.ingestService = ingestService;
+    RemovalValidator validator = new RemovalValidator(context);
+    this.addWork = new AddVolumeWork(context, store, deleted, buckets);
+    this.resizeWork =
+        new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeResized(record.sizeBytes()));
+    this.setVolumeWork =
+        new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeSet(record.version()));
+    this.clearWork = new ClearVolumeWork(context, store, diffStores, points, validator, deleted);
+    this.restoreWork =
+        new ReadPointWork<>(
+            context,
             points,
             Work.Restore::gid,
             (operation, image, work) ->
-                new RestoreRun(parts, targets, work).restore(operation, image));
-    this.verifies =
-        new HeldPointWork<>(
-            parts,
+                new RestoreAttempt(context, targets, work).restore(operation, image));
+    this.verifyWork =
+        new ReadPointWork<>(
+            context,
             points,
             Work.Verify::gid,
-            (operation, image, work) -> new VerifyRun(parts, work).verify(operation, image));
-    this.drills =
-        new HeldPointWork<>(
-            parts,
+            (operation, image, work) -> new PointVerifier(context, work).verify(operation, image));
+    this.drillWork =
+        new ReadPointWork<>(
+            context,
             points,
-            RestoreDrill::gid,
+            RestoreDrillRequest::gid,
             (operation, image, work) ->
-                new RestoreDrillRun(
-                        parts,
+                new RestoreDrillRunner(
+                        context,
                         store.directory(operation.volume()),
-                        points.of(operation.volume()).upTo(work.gid()).orElseThrow())
-                    .drill(operation, image));
-    this.proofs = new SourceProofWork(parts, store, histories, points);
-    this.healings = new HealWork(parts, store, histories, points, scrubber);
-    ArchiveParts at = new ArchiveParts(parts, store, histories, points);
-    this.bucketTasks = new BucketTasks(at, buckets, intakes);
-    this.applies = new ApplyWork(at, admission);
-    this.merges = new MergeWork(at, admission);
-    this.policies = new SetRetentionWork(parts.time(), admission);
-    this.locks = new Locks(parts, points);
-    this.replications = new ReplicateWork(parts, store, histories, points, merges, locks);
-    this.retentions =
-        new RetainWork(parts, store, histories, points, admission, merges, applies, locks);
-    this.deletions = new PointDeletion(parts, histories, points, admission);
+                        points
+                            .restorablePoints(operation.volume())
+                            .newestUpTo(work.gid())
+                            .orElseThrow())
+                    .run(operation, image));
+    this.verifySourceWork = new VerifySourceWork(context, store, diffStores, points);
+    this.healWork = new HealWork(context, store, diffStores, points, scrubber);
+    ArchiveContext archive = new ArchiveContext(context, store, diffStores, points);
+    this.bucketWork = new BucketTaskRunner(archive, buckets, ingestService);
+    this.applyWork = new ApplyWork(archive, validator);
+    this.mergeWork = new MergeWork(archive, validator);
+    this.setRetentionWork = new SetRetentionWork(context.env(), validator);
+    this.locks = new RetentionLocker(context, points);
+    this.replicateWork = new ReplicateWork(context, store, diffStores, points, mergeWork, locks);
+    this.retainWork =
+        new RetainWork(context, store, diffStores, points, validator, mergeWork, applyWork, locks);
+    this.deletePointWork = new DeletePointWork(context, diffStores, points, validator);
   }
 
   @Override
-  public Assigned<ArchiveVolume, ?> assign(Work work) throws RefusedException {
-    if (!(work instanceof Work.AtArchive here)) throw OperationRole.notHere("an archive", work);
+  public BoundTask<ArchiveVolume, ?> taskFor(Work work) throws BackstayException {
+    if (!(work instanceof Work.ArchiveWork here))
+      throw OperationHandler.unsupportedError("an archive", work);
     return switch (here) {
-      case Work.AddVolume add -> new Assigned<>(adds, add);
-      case Work.Resize resize -> new Assigned<>(resizes, resize);
-      case Work.SetVolume set -> new Assigned<>(sets, set);
-      case Work.ClearVolume clear -> new Assigned<>(clears, clear);
-      case Work.Restore restore -> new Assigned<>(restores, restore);
-      case Work.Verify verify -> new Assigned<>(verifies, verify);
-      case RestoreDrill drill -> new Assigned<>(drills, drill);
-      case Heal heal -> new Assigned<>(healings, heal);
-      case Scrub scrub -> new Assigned<>(scrubber, scrub);
-      case VerifySource verify -> new Assigned<>(proofs, verify);
-      case Work.DeletePoint delete -> new Assigned<>(deletions, delete);
-      case Work.Apply apply -> new Assigned<>(applies, apply);
-      case Work.Merge merge -> new Assigned<>(merges, merge);
-      case Work.SetRetention set -> new Assigned<>(policies, set);
-      case Work.Retain retain -> new Assigned<>(retentions, retain);
-      case Work.Replicate replicate -> new Assigned<>(replications, replicate);
-      case BucketWork inBucket -> new Assigned<>(bucketTasks, inBucket);
+      case Work.AddVolume add -> new BoundTask<>(addWork, add);
+      case Work.Resize resize -> new BoundTask<>(resizeWork, resize);
+      case Work.SetVolume set -> new BoundTask<>(setVolumeWork, set);
+      case Work.ClearVolume clear -> new BoundTask<>(clearWork, clear);
+      case Work.Restore restore -> new BoundTask<>(restoreWork, restore);
+      case Work.Verify verify -> new BoundTask<>(verifyWork, verify);
+      case RestoreDrillRequest drill -> new BoundTask<>(drillWork, drill);
+      case HealRequest heal -> new BoundTask<>(healWork, heal);
+      case ScrubRequest scrub -> new BoundTask<>(scrubber, scrub);
+      case VerifySourceRequest verify -> new BoundTask<>(verifySourceWork, verify);
+      case Work.DeletePoint delete -> new BoundTask<>(deletePointWork, delete);
+      case Work.Apply apply -> new BoundTask<>(applyWork, apply);
+      case Work.Merge merge -> new BoundTask<>(mergeWork, merge);
+      case Work.SetRetention set -> new BoundTask<>(setRetentionWork, set);
+      case Work.Retain retain -> new BoundTask<>(retainWork, retain);
+      case Work.Replicate replicate -> new BoundTask<>(replicateWork, replicate);
+      case BucketWork inBucket -> new BoundTask<>(bucketWork, inBucket);
     };
   }
 
-  RetainWork retentions() {
-    return retentions;
+  RetainWork retainWork() {
+    return retainWork;
   }
 
   /** Shows the effect of a merge or an apply, without changing anything. */
-  Reply.Fates plan(Command.PlanRemoval plan) throws RefusedException, IOException {
-    ArchiveVolume volume = locks.noted(store.get(plan.volume()));
-    Iterable<RemovalDecision> fates =
+  Reply.RemovalDecisionList planRemoval(Command.PlanRemoval plan)
+      throws BackstayException, IOException {
+    ArchiveVolume volume = locks.applyLocks(store.get(plan.volume()));
+    Iterable<RemovalDecision> decisions =
         switch (plan.work()) {
-          case Work.Merge merge -> merges.fates(volume, merge);
+          case Work.Merge merge -> mergeWork.decisions(volume, merge);
           case Work.Apply apply ->
-              applies.fates(volume, new Command.Start("plan", plan.volume(), 0, apply), apply);
-          default -> throw OperationRole.notHere("a plan", plan.work());
+              applyWork.decisions(
+                  volume, new Command.StartOperation("plan", plan.volume(), 0, apply), apply);
+          default -> throw OperationHandler.unsupportedError("a plan", plan.work());
         };
-    return Reply.Fates.from(plan.fromGid(), fates);
+    return Reply.RemovalDecisionList.from(plan.fromGid(), decisions);
   }
 
   @Override
-  public void prepare(Command.Start start)
-      throws RefusedException, IOException, InterruptedException {
-    earlier.setAside(start.work());
-    if (start.work() instanceof Work.ClearVolume) intakes.displace(start.volume());
+  public void prepare(Command.StartOperation start)
+      throws BackstayException, IOException, InterruptedException {
+    staleVolumes.quarantine(start.work());
+    if (start.work() instanceof Work.ClearVolume) ingestService.preempt(start.volume());
   }
 
   @Override
   public ArchiveVolume admit(
-      ArchiveVolume before, Command.Start start, Collection<OperationKind> running)
-      throws RefusedException, IOException {
-    Assigned<ArchiveVolume, ?> assigned = assign(start.work());
-    if (start.work() instanceof Work.AddVolume add && AddCopy.isSame(before, add)) return before;
-    if (before.isDeleted()) requireHarmless(start);
+      ArchiveVolume before, Command.StartOperation start, Collection<OperationKind> running)
+      throws BackstayException, IOException {
+    BoundTask<ArchiveVolume, ?> boundTask = taskFor(start.work());
+    if (start.work() instanceof Work.AddVolume add && AddVolumeWork.isSame(before, add))
+      return before;
+    if (before.isDeleted()) requireAllowedWhenCleared(start);
     ArchiveVolume.TABLE.admit(
-        start.volume(), before.state(), start.work().kind(), running(start, running));
+        start.volume(), before.state(), start.work().kind(), runningKinds(start, running));
     boolean mayDestroy =
         switch (start.work().kind()) {
           case RETAIN, SET_RETENTION -> true;
-          default -> start.work().kind().destroys();
+          default -> start.work().kind().isDestructive();
         };
-    return assigned.admit(mayDestroy ? locks.noted(before) : before, start);
+    return boundTask.admit(mayDestroy ? locks.applyLocks(before) : before, start);
   }
 
   /** A cleared volume can only be read, undeleted or permanently deleted. */
-  private static void requireHarmless(Command.Start start) throws RefusedException {
+  private static void requireAllowedWhenCleared(Command.StartOperation start)
+      throws BackstayException {
     switch (start.work().kind()) {
       case RESTORE, VERIFY, CLEAR_VOLUME -> {}
       default ->
-          throw new RefusedException(
-              Refusal.of(RefusalCode.WRONG_STATE, "the volume was cleared")
-                  .attempted("%s of %s".formatted(start.work().kind().word(), start.volume()))
+          throw new BackstayException(
+              ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume was cleared")
+                  .attempted(
+                      "%s of %s".formatted(start.work().kind().externalName(), start.volume()))
                   .next(
                       "undelete the volume first: backstay volume undelete "
-                          + Names.volumeOf(start.volume())));
+                          + Names.originalVolume(start.volume())));
     }
   }
 
-  private Collection<OperationKind> running(
-      Command.Start start, Collection<OperationKind> inLedger) {
+  private Collection<OperationKind> runningKinds(
+      Command.StartOperation start, Collection<OperationKind> inLedger) {
     List<OperationKind> all = new ArrayList<>(inLedger);
-    if (intakes.isActive(start.volume())) all.add(OperationKind.FULL_BACKUP);
+    if (ingestService.isActive(start.volume())) all.add(OperationKind.FULL_BACKUP);
     return all;
   }
 
   @Override
-  public ArchiveVolume parked(ArchiveVolume before, LedgerEntry entry) {
-    Instant until = parts.holdClock().now().plus(ArchiveVolume.HELD_AFTER_PARKING);
+  public ArchiveVolume onParked(ArchiveVolume before, LedgerEntry entry) {
+    Instant until = context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING);
     return before.holds().stream()
         .filter(hold -> hold.operation().equals(entry.operation()))
         .findFirst()
-        .map(hold -> before.hold(new Hold(hold.operation(), hold.gid(), until)))
+        .map(hold -> before.withHold(new Hold(hold.operation(), hold.gid(), until)))
         .orElse(before);
   }
 }

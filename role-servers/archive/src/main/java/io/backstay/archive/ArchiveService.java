@@ -1,46 +1,45 @@
 package io.backstay.archive;
 
-import io.backstay.archive.bucket.BucketMeters;
-import io.backstay.archive.bucket.Buckets;
-import io.backstay.archive.export.BorrowedPoints;
-import io.backstay.archive.export.OpenExports;
+import io.backstay.archive.bucket.BucketMetrics;
+import io.backstay.archive.bucket.BucketRegistry;
+import io.backstay.archive.export.PointExportRegistry;
+import io.backstay.archive.export.RemoteReadService;
 import io.backstay.archive.files.FileService;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.intake.DiffIntake;
-import io.backstay.archive.intake.Intakes;
-import io.backstay.archive.intake.SessionAgreement;
-import io.backstay.archive.points.ArchiveParts;
-import io.backstay.archive.points.EarlierVolumes;
-import io.backstay.archive.points.KnownDamage;
-import io.backstay.archive.points.PointImages;
-import io.backstay.archive.points.VolumeHistories;
-import io.backstay.archive.retention.DeletedVolumes;
-import io.backstay.archive.retention.PointDeletion;
+import io.backstay.archive.intake.DiffIngest;
+import io.backstay.archive.intake.ImageIngestService;
+import io.backstay.archive.intake.SessionNegotiator;
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.DamageAssessor;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.StaleVolumeDetector;
+import io.backstay.archive.retention.DeletePointWork;
+import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
-import io.backstay.model.MachineAccess;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VmDisk;
+import io.backstay.model.VmReadPermission;
 import io.backstay.model.VolumeKind;
-import io.backstay.nbd.VolumeDoor;
+import io.backstay.model.VolumeRecord;
+import io.backstay.nbd.ExportEndpoint;
 import io.backstay.pool.Pool;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.SharedMemories;
-import io.backstay.server.CommandRights;
-import io.backstay.server.DestroyCheck;
-import io.backstay.server.EpochCheck;
-import io.backstay.server.KnownClock;
-import io.backstay.server.RoleParts;
+import io.backstay.seam.SharedMemoryStore;
+import io.backstay.server.CommandAuthoriser;
+import io.backstay.server.DestroyAuthoriser;
+import io.backstay.server.EpochValidator;
 import io.backstay.server.RoleService;
-import io.backstay.target.Targets;
-import io.backstay.volume.Operations;
-import io.backstay.volume.VolumeStore;
-import io.backstay.wire.BorrowCommand;
+import io.backstay.server.SavedHoldClock;
+import io.backstay.server.ServerContext;
+import io.backstay.target.RestoreTargetService;
+import io.backstay.volume.OperationExecutor;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
@@ -52,9 +51,10 @@ import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolCommand;
 import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.RemoteReadCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -68,102 +68,125 @@ import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The archive role. {@link Intakes} receives images, and a single metadata write turns an image
- * into a point. {@link RestoreRun} restores points. All operations start through {@link
- * ArchiveOperations}.
+ * The archive role. {@link ImageIngestService} receives images, and a single metadata write turns
+ * an image into a point. {@link RestoreAttempt} restores points. All operations start through
+ * {@link ArchiveOperations}.
  */
 public final class ArchiveService implements RoleService {
-  private final RoleParts parts;
-  private final VolumeStore<ArchiveVolume> store;
-  private final CommandRights rights;
-  private final Intakes intakes;
-  private final VolumeHistories histories;
-  private final EarlierVolumes earlier;
-  private final DeletionInTime deletion;
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final CommandAuthoriser rights;
+  private final ImageIngestService ingestService;
+  private final DiffStoreRegistry diffStores;
+  private final StaleVolumeDetector staleVolumes;
+  private final TrashPurger trashPurger;
   private final Scrubber scrubber;
-  private final Buckets buckets;
-  private final DiffIntake diffs;
-  private final PointImages points;
-  private final PointAnswers answers;
+  private final BucketRegistry buckets;
+  private final DiffIngest diffs;
+  private final PointResolver points;
+  private final PointCommandHandler pointCommands;
   private final ArchiveOperations role;
-  private final Operations<ArchiveVolume> operations;
-  private final Targets targets;
+  private final OperationExecutor<ArchiveVolume> operations;
+  private final RestoreTargetService targets;
   private final PeriodicTask restoreExpiry;
-  private final Optional<OpenExports> exports;
+  private final Optional<PointExportRegistry> exports;
   private final Optional<FileService> files;
-  private final BorrowedPoints borrowed;
-  private final Optional<SharedMemories> memories;
+  private final RemoteReadService remoteReads;
+  private final Optional<SharedMemoryStore> memories;
 
   /** Creates an archive that serves no exports. */
-  public ArchiveService(RoleParts parts) throws IOException {
-    this(parts, Optional.empty());
+  public ArchiveService(ServerContext context) throws IOException {
+    this(context, Optional.empty());
   }
 
   /**
    * @param memories this host's shared memory, used for its boot id
-   * @param door serves the exports to clients
+   * @param endpoint serves the exports to clients
    */
-  public ArchiveService(RoleParts parts, SharedMemories memories, VolumeDoor door)
+  public ArchiveService(ServerContext context, SharedMemoryStore memories, ExportEndpoint endpoint)
       throws IOException {
-    this(parts, Optional.of(new Way(memories, door, Optional.empty())));
+    this(context, Optional.of(new ExportContext(memories, endpoint, Optional.empty())));
   }
 
   /** Creates an archive that also sends the files in its points. */
   public ArchiveService(
-      RoleParts parts, SharedMemories memories, VolumeDoor door, FileService.Host host)
+      ServerContext context,
+      SharedMemoryStore memories,
+      ExportEndpoint endpoint,
+      FileService.HostServices host)
       throws IOException {
-    this(parts, Optional.of(new Way(memories, door, Optional.of(host))));
+    this(context, Optional.of(new ExportContext(memories, endpoint, Optional.of(host))));
   }
 
-  private record Way(SharedMemories memories, VolumeDoor door, Optional<FileService.Host> host) {}
+  private record ExportContext(
+      SharedMemoryStore memories,
+      ExportEndpoint endpoint,
+      Optional<FileService.HostServices> host) {}
 
-  private ArchiveService(RoleParts parts, Optional<Way> way) throws IOException {
-    this.parts = parts;
+  private ArchiveService(ServerContext context, Optional<ExportContext> exportContext)
+      throws IOException {
+    this.context = context;
     this.store =
-        new VolumeStore<>(
-            parts.data(), PooledArchive.caches(parts), ArchiveVolume.class, ArchiveVolume::unknown);
-    this.rights = new CommandRights(parts.servers(), volume -> store.get(volume).record());
-    this.histories = new VolumeHistories(store, parts.time());
-    this.targets = new Targets(parts);
+        new VolumeMetadataStore<>(
+            context.dataDirectory(),
+            PooledArchive.cacheDirectory(context),
+            ArchiveVolume.class,
+            ArchiveVolume::empty);
+    this.rights = new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
+    this.diffStores = new DiffStoreRegistry(store, context.env());
+    this.targets = new RestoreTargetService(context);
     this.restoreExpiry =
         new PeriodicTask(
-            parts.time(), "delete old restores", Duration.ofHours(1), targets::deleteExpired);
-    this.points = new PointImages(store, histories);
-    this.earlier = new EarlierVolumes(parts, store, histories, points);
-    this.diffs = new DiffIntake(parts, store, histories, earlier);
-    this.intakes = new Intakes(parts, store, histories, points);
-    this.answers = new PointAnswers(parts, store, histories, points);
-    DeletedVolumes deleted = new DeletedVolumes(parts, store, histories, points);
-    this.scrubber = new Scrubber(new ArchiveParts(parts, store, histories, points));
-    this.buckets = new Buckets(new ArchiveParts(parts, store, histories, points));
+            context.env(), "delete old restores", Duration.ofHours(1), targets::deleteExpired);
+    this.points = new PointResolver(store, diffStores);
+    this.staleVolumes = new StaleVolumeDetector(context, store, diffStores, points);
+    this.diffs = new DiffIngest(context, store, diffStores, staleVolumes);
+    this.ingestService = new ImageIngestService(context, store, diffStores, points);
+    this.pointCommands = new PointCommandHandler(context, store, diffStores, points);
+    VolumeTrash deleted = new VolumeTrash(context, store, diffStores, points);
+    this.scrubber = new Scrubber(new ArchiveContext(context, store, diffStores, points));
+    this.buckets = new BucketRegistry(new ArchiveContext(context, store, diffStores, points));
     this.role =
         new ArchiveOperations(
-            parts, store, intakes, targets, histories, points, earlier, deleted, scrubber, buckets);
-    this.operations = new Operations<>(parts, store, role, new DestroyCheck(parts.servers()));
-    this.deletion = new DeletionInTime(parts, store, deleted, operations);
-    this.borrowed = new BorrowedPoints(new LentPoints(parts, store, points), parts.time());
-    this.memories = way.map(Way::memories);
-    this.exports = way.isEmpty() ? Optional.empty() : Optional.of(exports(way.get()));
+            context,
+            store,
+            ingestService,
+            targets,
+            diffStores,
+            points,
+            staleVolumes,
+            deleted,
+            scrubber,
+            buckets);
+    this.operations =
+        new OperationExecutor<>(context, store, role, new DestroyAuthoriser(context.servers()));
+    this.trashPurger = new TrashPurger(context, store, deleted, operations);
+    this.remoteReads =
+        new RemoteReadService(new ExportablePoints(context, store, points), context.env());
+    this.memories = exportContext.map(ExportContext::memories);
+    this.exports =
+        exportContext.isEmpty() ? Optional.empty() : Optional.of(exports(exportContext.get()));
     this.files =
-        way.flatMap(Way::host)
+        exportContext
+            .flatMap(ExportContext::host)
             .map(host ->
                 new FileService(
-                    parts,
+                    context,
                     host,
                     exports.orElseThrow(),
-                    new LentPoints(parts, store, points),
+                    new ExportablePoints(context, store, points),
                     points::open));
   }
 
-  private OpenExports exports(Way way) throws IOException {
-    return new OpenExports(
-        parts.directory(),
-        parts.devices(),
-        way.memories(),
-        parts.time(),
-        way.door(),
-        parts.crashes(),
-        new LentPoints(parts, store, points));
+  private PointExportRegistry exports(ExportContext exportContext) throws IOException {
+    return new PointExportRegistry(
+        context.directory(),
+        context.devices(),
+        exportContext.memories(),
+        context.env(),
+        exportContext.endpoint(),
+        context.crashLoopBreaker(),
+        new ExportablePoints(context, store, points));
   }
 
   @Override
@@ -176,31 +199,31 @@ public final class ArchiveService implements RoleService {
    */
   void start(Optional<Pool> pool) throws IOException {
     if (memories.isPresent())
-      KnownClock.continueIn(parts.directory(), memories.get().bootId(), parts.holdClock());
+      SavedHoldClock.restore(context.directory(), memories.get().bootId(), context.holdClock());
     store.load();
-    parts.crashes().load();
-    parts.uses().begin(List.of());
-    targets.forgetOld();
+    context.crashLoopBreaker().load();
+    context.pathClaims().replaceAll(List.of());
+    targets.pruneOldRecords();
     restoreExpiry.start();
-    histories.start();
-    for (ArchiveVolume volume : store.all()) points.look(volume.volume());
+    diffStores.start();
+    for (ArchiveVolume volume : store.all()) points.checkFilesIfDue(volume.volume());
     if (exports.isPresent()) exports.get().start();
     if (files.isPresent()) files.get().start();
-    borrowed.start();
+    remoteReads.start();
     scrubber.start(pool);
     buckets.start();
     operations.resume();
-    earlier.start();
-    deletion.start();
+    staleVolumes.start();
+    trashPurger.start();
   }
 
   @Override
-  public void leaveFor(CatalogView view) throws RefusedException, IOException {
-    earlier.setAside(view);
+  public void beforeHistorySwitch(CatalogView view) throws BackstayException, IOException {
+    staleVolumes.quarantine(view);
   }
 
   @Override
-  public void measure(MeterRegistry registry) {
+  public void registerMetrics(MeterRegistry registry) {
     MultiGauge points =
         MultiGauge.builder("backstay.volume.newest.point.time")
             .description("time of the newest restorable point")
@@ -222,14 +245,14 @@ public final class ArchiveService implements RoleService {
             .description("age of the newest point that was compared with the source")
             .baseUnit("seconds")
             .register(registry);
-    Runnable scrubs = scrubber.measure(registry);
-    BucketMeters ofBuckets = new BucketMeters(buckets, registry);
-    operations.measure(
+    Runnable scrubs = scrubber.registerMetrics(registry);
+    BucketMetrics ofBuckets = new BucketMetrics(buckets, registry);
+    operations.registerMetrics(
         registry,
         () -> {
           scrubs.run();
           ofBuckets.refresh();
-          proven.register(provenAges(), true);
+          proven.register(verifiedAges(), true);
           points.register(rows(_ -> true, point -> point.time().getEpochSecond()), true);
           // Computed on each request, because ages keep growing between refreshes.
           ages.register(rows(record -> record.retired().isEmpty(), this::ageSeconds), true);
@@ -243,24 +266,26 @@ public final class ArchiveService implements RoleService {
   }
 
   private double secondsSince(Instant then) {
-    return Math.max(0, Duration.between(then, parts.time().now()).toMillis() / 1000.0);
+    return Math.max(0, Duration.between(then, context.env().now()).toMillis() / 1000.0);
   }
 
   private List<MultiGauge.Row<?>> rows(
-      Predicate<ProtectionRecord> which, ToDoubleFunction<Point> value) {
+      Predicate<VolumeRecord> which, ToDoubleFunction<Point> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolume volume : store.all()) {
       if (volume.isDeleted() || volume.record().filter(which).isEmpty()) continue;
       Tags tags = Tags.of("volume", volume.volume());
-      answers.newest(volume).ifPresent(point -> rows.add(MultiGauge.Row.of(tags, point, value)));
+      pointCommands
+          .newest(volume)
+          .ifPresent(point -> rows.add(MultiGauge.Row.of(tags, point, value)));
     }
     return rows;
   }
 
-  private List<MultiGauge.Row<?>> provenAges() {
+  private List<MultiGauge.Row<?>> verifiedAges() {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolume volume : store.all())
-      KnownDamage.proven(volume)
+      DamageAssessor.lastVerifiedTime(volume)
           .ifPresent(time ->
               rows.add(
                   MultiGauge.Row.of(Tags.of("volume", volume.volume()), time, this::secondsSince)));
@@ -271,80 +296,82 @@ public final class ArchiveService implements RoleService {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolume volume : store.all()) {
       Tags tags = Tags.of("volume", volume.volume());
-      answers.storedBytes(volume).ifPresent(bytes -> rows.add(MultiGauge.Row.of(tags, bytes)));
+      pointCommands
+          .storedBytes(volume)
+          .ifPresent(bytes -> rows.add(MultiGauge.Row.of(tags, bytes)));
     }
     return rows;
   }
 
   @Override
-  public List<Stability.Delayed> delayed() {
-    return parts.crashes().delayed();
+  public List<StabilityInfo.DelayedWork> delayedWork() {
+    return context.crashLoopBreaker().delayedWork();
   }
 
   @Override
   public void stop() throws InterruptedException {
     restoreExpiry.stop();
-    parts.crashes().stop();
-    earlier.stop();
-    deletion.stop();
+    context.crashLoopBreaker().stop();
+    staleVolumes.stop();
+    trashPurger.stop();
     files.ifPresent(FileService::stop);
-    borrowed.stop();
+    remoteReads.stop();
     if (exports.isPresent()) exports.get().stop();
     operations.stop();
     scrubber.stop();
     buckets.stop();
-    for (ArchiveVolume volume : store.all()) intakes.displace(volume.volume());
-    histories.stop();
+    for (ArchiveVolume volume : store.all()) ingestService.preempt(volume.volume());
+    diffStores.stop();
   }
 
   /**
    * Another archive may release only its own holds, and a proxy may hold points only for
    * replications (rule U9).
    */
-  private static String holder(Peer peer, String operation) throws RefusedException {
+  private static String holder(Peer peer, String operation) throws BackstayException {
     if (peer.role() == Role.ARCHIVE) return peer.name() + "/" + operation;
-    if (peer.role() != Role.PROXY || Hold.isForReplica(operation)) return operation;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "a proxy may hold points only for replication")
+    if (peer.role() != Role.PROXY || Hold.isReplicaHoldId(operation)) return operation;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "a proxy may hold points only for replication")
             .attempted("hold a point")
             .found("%s for %s".formatted(peer.name(), operation)));
   }
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    rights.require(peer, command);
-    if (PoolCommands.concern(command))
-      throw new RefusedException(PoolCommand.noPool(parts.config().name()));
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    rights.authorise(peer, command);
+    if (PoolCommandHandler.canHandle(command))
+      throw new BackstayException(PoolCommand.noPoolError(context.config().name()));
     try {
       return execute(peer, command);
-    } catch (VolumeHistories.StillOpening e) {
-      throw e.refusal();
+    } catch (DiffStoreRegistry.StillOpeningException e) {
+      throw e.error();
     }
   }
 
   private Reply execute(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     return switch (command) {
-      case Command.ForOperations operation -> operations.answer(operation);
+      case Command.ForOperations operation -> operations.handle(operation);
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
                   .filter(one -> list.includes(one.volume()))
-                  .map(this::facts)
+                  .map(this::info)
                   .toList(),
-              buckets.facts(list::includes));
-      case BucketCommand aboutBucket -> buckets.answer(aboutBucket);
-      case Command.ListPoints list -> answers.list(list);
-      case BorrowCommand borrow -> lend(peer, borrow);
-      case Command.SumUpPoints sum -> answers.sumUp(sum);
-      case Command.OutlinePoints outline -> answers.outline(outline);
+              buckets.info(list::includes));
+      case BucketCommand aboutBucket -> buckets.handle(aboutBucket);
+      case Command.ListPoints list -> pointCommands.list(list);
+      case RemoteReadCommand remoteRead -> serveRemoteRead(peer, remoteRead);
+      case Command.SummarizePoints sum -> pointCommands.summarize(sum);
+      case Command.OutlinePoints outline -> pointCommands.outline(outline);
       case Command.ExamineTarget target -> targets.examine(target);
-      case Command.FindRestoreRoot(long sizeBytes) -> targets.findRoot(sizeBytes);
-      case Command.PlanRetention plan -> role.retentions().plan(plan);
-      case Command.PlanRemoval plan -> role.plan(plan);
+      case Command.FindRestoreRoot(long sizeBytes) -> targets.findRestoreRoot(sizeBytes);
+      case Command.PlanRetention plan -> role.retainWork().plan(plan);
+      case Command.PlanRemoval plan -> role.planRemoval(plan);
       case Command.TakeHold hold -> {
-        answers.hold(
+        pointCommands.takeHold(
             new Command.TakeHold(
                 holder(peer, hold.operation()), hold.volume(), hold.gid(), hold.keep()),
             peer.role());
@@ -352,23 +379,23 @@ public final class ArchiveService implements RoleService {
       }
       case Command.ReleaseHold release -> {
         String holder = holder(peer, release.operation());
-        store.update(release.volume(), before -> before.release(holder));
+        store.update(release.volume(), before -> before.withoutHold(holder));
         yield new Reply.Done();
       }
       case Command.KeepSnapshot keep -> {
-        answers.keep(keep);
+        pointCommands.setKept(keep);
         yield new Reply.Done();
       }
       case Command.UndeletePoint undelete -> {
-        store.change(undelete.volume(), before -> PointDeletion.undo(before, undelete.gid()));
+        store.change(undelete.volume(), before -> DeletePointWork.undelete(before, undelete.gid()));
         yield new Reply.Done();
       }
-      case ReadBlocks read -> new StoredReads(store, histories, points).read(read);
-      case Command.AgreeSession agree ->
-          new SessionAgreement(store, histories, new EpochCheck(parts.servers()))
-              .agree(peer, agree);
-      case FindLastWrites find -> new LastWrittenBlocks(histories, points).of(find.volume());
-      case FindNewestCut find -> new NewestCut(histories.newestCut(find.volume(), find.session()));
+      case ReadBlocks read -> new HealReadService(store, diffStores, points).read(read);
+      case Command.NegotiateSession agree ->
+          new SessionNegotiator(store, diffStores, new EpochValidator(context.servers()))
+              .negotiate(peer, agree);
+      case FindLastWrites find -> new LastWriteFinder(diffStores, points).find(find.volume());
+      case FindNewestCut find -> new NewestCut(diffStores.newestCut(find.volume(), find.session()));
       case Command.OpenExport open -> new Reply.Exports(List.of(exports().open(open)));
       case Command.CloseExport close -> {
         exports().close(close);
@@ -376,89 +403,95 @@ public final class ArchiveService implements RoleService {
       }
       case Command.ListExports list -> new Reply.Exports(exports().list(list.volume()));
       default ->
-          throw new RefusedException(
-              RefusalCode.UNSUPPORTED,
+          throw new BackstayException(
+              ErrorCode.UNSUPPORTED,
               "an archive does not support " + command.getClass().getSimpleName());
     };
   }
 
-  private Reply lend(Peer peer, BorrowCommand borrow)
-      throws RefusedException, IOException, InterruptedException {
-    MachineAccess access = parts.grants().checkAccess(borrow.access());
+  private Reply serveRemoteRead(Peer peer, RemoteReadCommand remoteRead)
+      throws BackstayException, IOException, InterruptedException {
+    VmReadPermission access = context.grantVerifier().verifyVmAccess(remoteRead.access());
     // The catalog decides whose volume it is, because a replica's record may be outdated.
-    if (access.storage().isEmpty()) rights.requireNamed(peer, borrow.volume());
-    access.require(peer.name(), borrow.volume(), peer.name());
-    if (store.get(borrow.volume()).record().flatMap(one -> VmDisk.at(one.device())).isEmpty())
-      throw new RefusedException(
-          RefusalCode.UNKNOWN_VOLUME, "no VM disk %s is kept here".formatted(borrow.volume()));
-    return switch (borrow) {
-      case BorrowCommand.ListBorrowed list -> answers.list(list.list());
-      case BorrowCommand.ReadBorrowed read -> borrowed.read(read);
-      case BorrowCommand.MapBorrowed map -> borrowed.map(map);
+    if (access.storage().isEmpty()) rights.requireAssigned(peer, remoteRead.volume());
+    access.requireAllowed(peer.name(), remoteRead.volume(), peer.name());
+    if (store
+        .get(remoteRead.volume())
+        .record()
+        .flatMap(one -> VmDisk.parse(one.device()))
+        .isEmpty())
+      throw new BackstayException(
+          ErrorCode.UNKNOWN_VOLUME, "no VM disk %s is kept here".formatted(remoteRead.volume()));
+    return switch (remoteRead) {
+      case RemoteReadCommand.ListRemotePoints list -> pointCommands.list(list.list());
+      case RemoteReadCommand.ReadRemoteBytes read -> remoteReads.read(read);
+      case RemoteReadCommand.FindRemoteExtent map -> remoteReads.mapExtent(map);
     };
   }
 
-  private OpenExports exports() throws RefusedException {
+  private PointExportRegistry exports() throws BackstayException {
     return exports.orElseThrow(
-        () -> new RefusedException(RefusalCode.UNSUPPORTED, "this archive does not serve exports"));
+        () -> new BackstayException(ErrorCode.UNSUPPORTED, "this archive does not serve exports"));
   }
 
-  private Reply.VolumeFacts facts(ArchiveVolume volume) {
+  private Reply.VolumeInfo info(ArchiveVolume volume) {
     List<String> running =
         new ArrayList<>(
-            operations.kindsRunning(volume.volume()).stream().map(kind -> kind.word()).toList());
-    if (intakes.isActive(volume.volume())) running.add("receiving");
-    points.look(volume.volume());
-    KnownDamage known = new KnownDamage(parts.config().name(), points, histories);
-    List<ReportedProblem> troubles = new ArrayList<>(known.troubles(volume));
-    exports.flatMap(served -> served.trouble(volume.volume())).ifPresent(troubles::add);
-    return new Reply.VolumeFacts(
+            operations.runningKinds(volume.volume()).stream()
+                .map(kind -> kind.externalName())
+                .toList());
+    if (ingestService.isActive(volume.volume())) running.add("receiving");
+    points.checkFilesIfDue(volume.volume());
+    DamageAssessor known = new DamageAssessor(context.config().name(), points, diffStores);
+    List<ReportedProblem> problems = new ArrayList<>(known.problems(volume));
+    exports.flatMap(served -> served.problem(volume.volume())).ifPresent(problems::add);
+    return new Reply.VolumeInfo(
         volume.volume(),
-        volume.record().map(ProtectionRecord::kind).orElse(VolumeKind.PLAIN),
-        volume.record().map(ProtectionRecord::sizeBytes).orElse(0L),
+        volume.record().map(VolumeRecord::kind).orElse(VolumeKind.PLAIN),
+        volume.record().map(VolumeRecord::sizeBytes).orElse(0L),
         volume.state().name(),
-        volume.record().map(ProtectionRecord::version).orElse(0L),
+        volume.record().map(VolumeRecord::version).orElse(0L),
         volume.ledger().epoch(),
         running,
-        troubles,
+        problems,
         Optional.empty(),
         Optional.empty(),
         Optional.of(
-            new Reply.ArchiveFacts(
-                answers.newest(volume),
-                answers.chain(volume),
-                answers.storedBytes(volume),
-                KnownDamage.proven(volume),
-                known.ofNewPoints(volume),
-                answers.deleted(volume),
-                volume.retentionFacts(parts.time().now()),
-                scrubber.facts(volume))));
+            new Reply.ArchiveVolumeInfo(
+                pointCommands.newest(volume),
+                pointCommands.chainInfo(volume),
+                pointCommands.storedBytes(volume),
+                DamageAssessor.lastVerifiedTime(volume),
+                known.damageAffectingNewPoints(volume),
+                pointCommands.listDeleted(volume),
+                volume.retentionInfo(context.env().now()),
+                scrubber.info(volume))));
   }
 
   /** Receives an image or diffs, or sends a point to the volume's storage server. */
   @Override
-  public void converse(Channel channel, Message opening)
-      throws RefusedException, IOException, InterruptedException {
+  public void handleTransfer(Channel channel, Message opening)
+      throws BackstayException, IOException, InterruptedException {
     try {
       transfer(channel, opening);
-    } catch (VolumeHistories.StillOpening e) {
-      throw e.refusal();
+    } catch (DiffStoreRegistry.StillOpeningException e) {
+      throw e.error();
     }
   }
 
   private void transfer(Channel channel, Message opening)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     switch (opening) {
       case Message.OpenImage open -> {
-        intakes.take(channel, open);
-        histories.tidy(open.volume());
+        ingestService.serve(channel, open);
+        diffStores.cleanUp(open.volume());
       }
-      case Message.OpenWdiffs open -> diffs.take(channel, open);
-      case Message.OpenPoint open -> new PointSender(parts, store, points).send(channel, open);
+      case Message.OpenWdiffs open -> diffs.serve(channel, open);
+      case Message.OpenPoint open -> new PointSender(context, store, points).send(channel, open);
       case Message.OpenFiles open when files.isPresent() -> files.get().serve(channel, open);
       default ->
-          throw new RefusedException(
-              RefusalCode.UNSUPPORTED,
+          throw new BackstayException(
+              ErrorCode.UNSUPPORTED,
               "an archive does not accept a " + opening.getClass().getSimpleName());
     }
   }

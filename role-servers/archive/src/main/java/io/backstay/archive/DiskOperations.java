@@ -2,20 +2,20 @@ package io.backstay.archive;
 
 import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.PoolWork;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.WorkResult;
 import io.backstay.pool.Pool;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
-import io.backstay.server.GrantCheck;
+import io.backstay.seam.Env;
+import io.backstay.server.GrantVerifier;
 import io.backstay.wire.Command;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,86 +38,88 @@ final class DiskOperations {
   private static final int RUNS_MAX = 1000;
 
   /** An archive that has just started, or has just given up a disk, opens its pool within this. */
-  private static final Duration OPENS_WITHIN = Duration.ofSeconds(10);
+  private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(10);
 
   /** A drained disk leaves the pool within this, unless the pool cannot do without it. */
-  private static final Duration LEAVES_WITHIN = Duration.ofSeconds(30);
+  private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(30);
 
   /** The original ids of the runs that have changed a disk, oldest first. */
-  record Given(List<String> runs) {}
+  record AppliedRuns(List<String> runs) {}
 
-  private record Followed(PoolWork.ChangeDisk work, PoolOperation operation) {}
+  private record TrackedOperation(PoolWork.ChangeDisk work, PoolOperation operation) {}
 
   private final String archive;
   private final Pool pool;
-  private final MetadataFile<Given> file;
-  private final GrantCheck grants;
-  private final Time time;
-  private final Guard changing = new Guard();
+  private final MetadataFile<AppliedRuns> file;
+  private final GrantVerifier grants;
+  private final Env env;
+  private final CloseableLock changeLock = new CloseableLock();
 
   /** By original run id. */
-  private final Map<String, Followed> followed = new ConcurrentHashMap<>();
+  private final Map<String, TrackedOperation> tracked = new ConcurrentHashMap<>();
 
-  DiskOperations(String archive, Pool pool, Directory own, GrantCheck grants, Time time) {
+  DiskOperations(String archive, Pool pool, Directory own, GrantVerifier grants, Env env) {
     this.archive = archive;
     this.pool = pool;
-    this.file = new MetadataFile<>(own, "disk-changes", Given.class);
+    this.file = new MetadataFile<>(own, "disk-changes", AppliedRuns.class);
     this.grants = grants;
-    this.time = time;
+    this.env = env;
   }
 
-  OperationReport start(Command.Start start, PoolWork.ChangeDisk work)
-      throws RefusedException, IOException, InterruptedException {
-    String run = Command.Start.runOf(start.operation());
-    try (var _ = changing.holdInterruptibly()) {
-      List<String> runs = given();
+  OperationReport start(Command.StartOperation start, PoolWork.ChangeDisk work)
+      throws BackstayException, IOException, InterruptedException {
+    String run = Command.StartOperation.runIdOf(start.operation());
+    try (var _ = changeLock.acquireInterruptibly()) {
+      List<String> runs = appliedRuns();
       if (!runs.contains(run)) {
-        grants.check(grant(work), work.command(), archive, work.path(), run);
+        grants.verify(grant(work), work.grantCommand(), archive, work.path(), run);
         change(work);
         runs.add(run);
-        if (runs.size() > RUNS_MAX) followed.remove(runs.removeFirst());
-        file.publish(new Given(runs));
+        if (runs.size() > RUNS_MAX) tracked.remove(runs.removeFirst());
+        file.publish(new AppliedRuns(runs));
       }
-      Followed one = new Followed(work, new PoolOperation(start, archive, time));
-      return look(
-          followed.merge(run, one, (old, _) -> old.operation.isFailureBefore(start) ? one : old));
+      TrackedOperation one = new TrackedOperation(work, new PoolOperation(start, archive, env));
+      return poll(
+          tracked.merge(run, one, (old, _) -> old.operation.isRetriedBy(start) ? one : old));
     }
   }
 
-  private List<String> given() throws IOException {
+  private List<String> appliedRuns() throws IOException {
     try {
-      return new ArrayList<>(file.load().map(Given::runs).orElse(List.of()));
+      return new ArrayList<>(file.load().map(AppliedRuns::runs).orElse(List.of()));
     } catch (DamagedMetadataException e) {
       return new ArrayList<>(); // Disks must stay replaceable, and grants expire within a day.
     }
   }
 
-  private static Signed grant(PoolWork.ChangeDisk work) throws RefusedException {
+  private static SignedContent grant(PoolWork.ChangeDisk work) throws BackstayException {
     return work.grant()
         .orElseThrow(() ->
-            new RefusedException(
-                Refusal.of(RefusalCode.GRANT_REQUIRED, "an operator must approve changing a disk")
-                    .attempted("%s %s".formatted(work.change().word(), work.path()))
-                    .next("use the command: backstay disk " + work.change().word())));
+            new BackstayException(
+                ErrorInfo.of(ErrorCode.GRANT_REQUIRED, "an operator must approve changing a disk")
+                    .attempted("%s %s".formatted(work.change().externalName(), work.path()))
+                    .next("use the command: backstay disk " + work.change().externalName())));
   }
 
-  private void change(PoolWork.ChangeDisk work) throws RefusedException, IOException {
+  private void change(PoolWork.ChangeDisk work) throws BackstayException, IOException {
     switch (work.change()) {
-      case ADD -> pool.add(work.path());
+      case ADD -> pool.addDisk(work.path());
       case FAIL -> {
         if (!work.healthy()) requireUnhealthy(work.path());
-        pool.fail(work.path(), work.acceptLoss() ? Pool.Loss.ACCEPTED : Pool.Loss.REFUSED);
+        pool.failDisk(
+            work.path(),
+            work.acceptLoss() ? Pool.DataLossPolicy.ACCEPTED : Pool.DataLossPolicy.REFUSED);
       }
-      case DRAIN -> pool.drain(work.path());
+      case DRAIN -> pool.drainDisk(work.path());
     }
   }
 
   /** Repeating the command after a replacement must not give up the new disk. */
-  private void requireUnhealthy(String path) throws RefusedException, IOException {
-    pool.probe();
-    if (pool.facts().isHealthy(path))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the disk at %s is healthy".formatted(path))
+  private void requireUnhealthy(String path) throws BackstayException, IOException {
+    pool.probeDisks();
+    if (pool.info().isHealthy(path))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the disk at %s is healthy".formatted(path))
               .attempted("give up %s of %s".formatted(path, archive))
               .found("if another disk was mounted there before, that one has already been given up")
               .next(
@@ -125,7 +127,7 @@ final class DiskOperations {
   }
 
   Optional<OperationReport> watch(String operation) {
-    return find(operation).map(this::look);
+    return find(operation).map(this::poll);
   }
 
   /** Only stops following: the change stays, and the pool goes on repairing. */
@@ -133,46 +135,46 @@ final class DiskOperations {
     return find(operation).map(one -> one.operation.cancel());
   }
 
-  private Optional<Followed> find(String operation) {
-    return Optional.ofNullable(followed.get(Command.Start.runOf(operation)));
+  private Optional<TrackedOperation> find(String operation) {
+    return Optional.ofNullable(tracked.get(Command.StartOperation.runIdOf(operation)));
   }
 
-  private OperationReport look(Followed one) {
+  private OperationReport poll(TrackedOperation one) {
     PoolOperation operation = one.operation;
-    PoolFacts facts = pool.facts();
-    PoolFacts.Repair repair = facts.repair();
-    if (facts.state() == PoolFacts.State.UNAVAILABLE) {
+    PoolInfo info = pool.info();
+    PoolInfo.RepairProgress repair = info.repair();
+    if (info.state() == PoolInfo.State.UNAVAILABLE) {
       // The pool may stay unavailable until the operator has given up further disks.
-      boolean isLasting = operation.waitFor(facts.reason()).compareTo(OPENS_WITHIN) > 0;
-      if (isLasting && one.work.change() == PoolWork.Change.FAIL)
-        operation.finish(result(one.work, facts));
-    } else if (isLeaving(one.work, facts)) {
-      if (operation.waitFor("the empty disk is leaving the pool").compareTo(LEAVES_WITHIN) > 0)
-        operation.finish(result(one.work, facts));
-    } else if (repair.queuedFiles() > 0 && !facts.failures().isEmpty()) {
-      operation.waitFor(String.join("; ", facts.failures()));
+      boolean isLasting = operation.markWaiting(info.reason()).compareTo(OPEN_TIMEOUT) > 0;
+      if (isLasting && one.work.change() == PoolWork.DiskAction.FAIL)
+        operation.finish(result(one.work, info));
+    } else if (isLeaving(one.work, info)) {
+      if (operation.markWaiting("the empty disk is leaving the pool").compareTo(LEAVE_TIMEOUT) > 0)
+        operation.finish(result(one.work, info));
+    } else if (repair.queuedFiles() > 0 && !info.failures().isEmpty()) {
+      operation.markWaiting(String.join("; ", info.failures()));
     } else if (repair.counted()) {
-      operation.progress(repair.doneBytes(), repair.doneBytes() + repair.queuedBytes());
-      if (repair.queuedFiles() == 0) operation.finish(result(one.work, facts));
+      operation.recordProgress(repair.doneBytes(), repair.doneBytes() + repair.queuedBytes());
+      if (repair.queuedFiles() == 0) operation.finish(result(one.work, info));
     }
     return operation.report();
   }
 
-  private static boolean isLeaving(PoolWork.ChangeDisk work, PoolFacts facts) {
-    return work.change() == PoolWork.Change.DRAIN
-        && facts.disks().stream()
+  private static boolean isLeaving(PoolWork.ChangeDisk work, PoolInfo info) {
+    return work.change() == PoolWork.DiskAction.DRAIN
+        && info.disks().stream()
             .filter(disk -> disk.path().equals(work.path()) && disk.shards() == 0)
-            .map(PoolFacts.Disk::state)
-            .anyMatch(Set.of(PoolFacts.DiskState.DRAINING, PoolFacts.DiskState.FAILED)::contains);
+            .map(PoolInfo.Disk::state)
+            .anyMatch(Set.of(PoolInfo.DiskState.DRAINING, PoolInfo.DiskState.FAILED)::contains);
   }
 
-  private static WorkResult result(PoolWork.ChangeDisk work, PoolFacts facts) {
+  private static WorkResult result(PoolWork.ChangeDisk work, PoolInfo info) {
     return new WorkResult.DiskChanged(
-        facts.state() == PoolFacts.State.HEALTHY,
-        facts.reason(),
-        facts.tolerance(),
-        facts.disks().stream().anyMatch(disk -> disk.path().equals(work.path())),
-        facts.repair().waitingFiles(),
-        facts.repair().lostFiles());
+        info.state() == PoolInfo.State.HEALTHY,
+        info.reason(),
+        info.tolerance(),
+        info.disks().stream().anyMatch(disk -> disk.path().equals(work.path())),
+        info.repair().waitingFiles(),
+        info.repair().lostFiles());
   }
 }

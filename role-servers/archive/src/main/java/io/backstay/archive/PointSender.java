@@ -2,20 +2,20 @@ package io.backstay.archive;
 
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.DamagedDataException;
-import io.backstay.server.Authorisation;
-import io.backstay.server.RoleParts;
+import io.backstay.server.RoleCheck;
+import io.backstay.server.ServerContext;
 import io.backstay.transfer.ImageSender;
-import io.backstay.transfer.Transfer;
-import io.backstay.volume.VolumeStore;
+import io.backstay.transfer.TransferListener;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
@@ -27,56 +27,60 @@ import java.io.IOException;
  * taken before the reply is sent, and therefore before the storage server destroys any data (rule
  * P11).
  */
-record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImages points) {
+record PointSender(
+    ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
   /** Does nothing: the storage server tracks progress, and cancels by closing the connection. */
-  private static final Transfer WATCHED_THERE =
-      new Transfer() {
+  private static final TransferListener WATCHED_THERE =
+      new TransferListener() {
         @Override
-        public void moved(long upTo, long bytes) {}
+        public void onTransferred(long upTo, long bytes) {}
 
         @Override
-        public void durable(long upTo) {}
+        public void onDurable(long upTo) {}
 
         @Override
-        public void checkpoint() {}
+        public void throwIfStopped() {}
       };
 
   void send(Channel channel, Message.OpenPoint open)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     String attempted = "restore %s to gid %d".formatted(open.volume(), open.gid());
-    Authorisation.require(channel.peer(), attempted, Role.STORAGE);
+    RoleCheck.require(channel.peer(), attempted, Role.STORAGE);
     // Include the storage server's name, so that each server can release only its own holds (rule
     // U9).
     String holder = channel.peer().name() + "/" + open.operation();
-    store.change(open.volume(), before -> held(before, channel, open, holder));
+    store.change(open.volume(), before -> withHold(before, channel, open, holder));
     try (PointImage image = points.open(open.volume(), open.gid())) {
-      channel.send(Frame.of(new Message.Answer(new Reply.Done())));
-      new ImageSender(parts.time(), parts.pool(), image, WATCHED_THERE, 0)
-          .send(channel, open.from(), () -> new Message.ImageEnd(Point.Proof.FROZEN, 0, 0));
+      channel.send(Frame.of(new Message.Response(new Reply.Done())));
+      new ImageSender(context.env(), context.bufferPool(), image, WATCHED_THERE, 0)
+          .send(
+              channel,
+              open.from(),
+              () -> new Message.ImageEnd(Point.ConsistencyProof.FROZEN, 0, 0));
     } catch (DamagedDataException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
               .attempted(attempted)
               .found(e.getMessage())
               .next(
                   "if another archive has the volume: backstay repair start %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
-                      .formatted(open.volume(), parts.config().name())));
+                      .formatted(open.volume(), context.config().name())));
     }
-    store.update(open.volume(), before -> before.release(holder));
+    store.update(open.volume(), before -> before.withoutHold(holder));
   }
 
-  private ArchiveVolume held(
+  private ArchiveVolume withHold(
       ArchiveVolume before, Channel channel, Message.OpenPoint open, String holder)
-      throws RefusedException, IOException {
+      throws BackstayException, IOException {
     String storage = channel.peer().name();
-    if (before.record().map(ProtectionRecord::storages).stream()
+    if (before.record().map(VolumeRecord::storages).stream()
         .noneMatch(each -> each.contains(storage)))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
               .attempted("send %s to %s".formatted(open.volume(), storage)));
-    points.of(before).require(open.gid(), "in-place restore");
-    return before.hold(
+    points.restorablePoints(before).require(open.gid(), "in-place restore");
+    return before.withHold(
         new Hold(
-            holder, open.gid(), parts.holdClock().now().plus(ArchiveVolume.HELD_AFTER_PARKING)));
+            holder, open.gid(), context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
   }
 }

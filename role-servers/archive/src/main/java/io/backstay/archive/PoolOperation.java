@@ -1,14 +1,14 @@
 package io.backstay.archive;
 
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.PoolWork;
-import io.backstay.model.Refusal;
-import io.backstay.model.Waiting;
+import io.backstay.model.WaitReason;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,30 +17,30 @@ import java.util.Optional;
 
 /** The progress and the outcome of one operation on a pool. Thread-safe. */
 final class PoolOperation {
-  private final Command.Start start;
+  private final Command.StartOperation start;
   private final String archive;
-  private final Time time;
+  private final Env env;
   private final Instant started;
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private Instant lastProgress;
   private long bytesDone;
   private long bytesTotal;
-  private Optional<Waiting> waiting = Optional.empty();
+  private Optional<WaitReason> waiting = Optional.empty();
   private State state = State.RUNNING;
   private Optional<WorkResult> result = Optional.empty();
-  private Optional<Refusal> refusal = Optional.empty();
+  private Optional<ErrorInfo> refusal = Optional.empty();
 
-  PoolOperation(Command.Start start, String archive, Time time) {
+  PoolOperation(Command.StartOperation start, String archive, Env env) {
     this.start = start;
     this.archive = archive;
-    this.time = time;
-    this.started = time.now();
+    this.env = env;
+    this.started = env.now();
     this.lastProgress = started;
   }
 
-  void progress(long done, long total) {
-    try (var _ = lock.hold()) {
-      if (done != bytesDone) lastProgress = time.now();
+  void recordProgress(long done, long total) {
+    try (var _ = lock.acquire()) {
+      if (done != bytesDone) lastProgress = env.now();
       bytesDone = done;
       bytesTotal = Math.max(done, total);
       waiting = Optional.empty();
@@ -48,12 +48,12 @@ final class PoolOperation {
   }
 
   /** Returns how long the operation has been waiting. */
-  Duration waitFor(String cause) {
-    try (var _ = lock.hold()) {
+  Duration markWaiting(String cause) {
+    try (var _ = lock.acquire()) {
       Instant since =
-          waiting.map(Waiting::since).orElse(time.now().truncatedTo(ChronoUnit.SECONDS));
-      waiting = Optional.of(new Waiting(Optional.empty(), since, cause));
-      return Duration.between(since, time.now());
+          waiting.map(WaitReason::since).orElse(env.now().truncatedTo(ChronoUnit.SECONDS));
+      waiting = Optional.of(new WaitReason(Optional.empty(), since, cause));
+      return Duration.between(since, env.now());
     }
   }
 
@@ -61,8 +61,8 @@ final class PoolOperation {
     end(State.DONE, Optional.of(found), Optional.empty());
   }
 
-  void refuse(Refusal why) {
-    end(State.REFUSED, Optional.empty(), Optional.of(why));
+  void fail(ErrorInfo reason) {
+    end(State.REFUSED, Optional.empty(), Optional.of(reason));
   }
 
   OperationReport cancel() {
@@ -71,32 +71,32 @@ final class PoolOperation {
   }
 
   /** The first outcome counts. */
-  private void end(State outcome, Optional<WorkResult> found, Optional<Refusal> why) {
-    try (var _ = lock.hold()) {
+  private void end(State outcome, Optional<WorkResult> found, Optional<ErrorInfo> reason) {
+    try (var _ = lock.acquire()) {
       if (state != State.RUNNING) return;
       state = outcome;
       result = found;
-      refusal = why;
+      refusal = reason;
       waiting = Optional.empty();
     }
   }
 
   boolean isRunning() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return state == State.RUNNING;
     }
   }
 
   /** Whether the command repeats a failed operation for a run that was reset (rule K3). */
-  boolean isFailureBefore(Command.Start again) {
-    try (var _ = lock.hold()) {
+  boolean isRetriedBy(Command.StartOperation again) {
+    try (var _ = lock.acquire()) {
       return (state == State.REFUSED || state == State.CANCELLED)
-          && !again.asker().equals(start.asker());
+          && !again.requester().equals(start.requester());
     }
   }
 
   OperationReport report() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return new OperationReport(
           start.operation(),
           OperationKind.POOL,
@@ -113,7 +113,7 @@ final class PoolOperation {
           waiting,
           result,
           refusal,
-          start.asker(),
+          start.requester(),
           Optional.empty());
     }
   }

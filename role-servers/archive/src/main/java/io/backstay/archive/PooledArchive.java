@@ -1,28 +1,28 @@
 package io.backstay.archive;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.pool.NoRedundancyException;
 import io.backstay.pool.Pool;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
 import io.backstay.seam.ErasureCode;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Mounts;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.server.CommandRights;
-import io.backstay.server.RoleParts;
+import io.backstay.seam.PoolMounts;
+import io.backstay.seam.WakeSignal;
+import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
+import io.backstay.server.ServerContext;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
@@ -44,129 +44,132 @@ public final class PooledArchive implements RoleService {
   private static final String CACHES = "caches";
 
   /** How long the server stays silent while its pool opens, so that nobody reports an outage. */
-  private static final Duration START_PATIENCE = Duration.ofMinutes(1);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
   /** The same, once the pool has found a reason why it cannot open. */
-  private static final Duration OBSTACLE_PATIENCE = Duration.ofSeconds(5);
+  private static final Duration OBSTACLE_TIMEOUT = Duration.ofSeconds(5);
 
-  private static final Duration METERS_EVERY = Duration.ofSeconds(5);
+  private static final Duration METRICS_INTERVAL = Duration.ofSeconds(5);
 
   /** Creates the archive once the pool is open. */
   public interface Factory {
-    ArchiveService create(RoleParts parts) throws IOException;
+    ArchiveService create(ServerContext context) throws IOException;
   }
 
-  private record Open(ArchiveService archive, Directory root) {}
+  private record OpenArchive(ArchiveService archive, Directory root) {}
 
-  private final RoleParts parts;
+  private final ServerContext context;
   private final Factory factory;
-  private final Consumer<Optional<RefusedException>> stopProcess;
-  private final Pool pool;
-  private final PoolCommands commands;
-  private final Guard changing = new Guard();
+  private final Consumer<Optional<BackstayException>> stopProcess;
+  private final Pool poolInfo;
+  private final PoolCommandHandler commands;
+  private final CloseableLock changeLock = new CloseableLock();
   private volatile Optional<MeterRegistry> metrics = Optional.empty();
-  private volatile Optional<Open> open = Optional.empty();
-  private volatile boolean isEnding;
+  private volatile Optional<OpenArchive> open = Optional.empty();
+  private volatile boolean isStopping;
 
   /**
    * Starts to look for the disks.
    *
-   * @param parts with a configuration that has a pool
+   * @param context with a configuration that has a pool
    * @param stopProcess receives the reason if the archive cannot start, and nothing if the pool has
    *     lost too many disks, which is no fault of the process
    */
   public PooledArchive(
-      RoleParts parts,
-      Mounts mounts,
+      ServerContext context,
+      PoolMounts mounts,
       ErasureCode code,
       Factory factory,
-      Consumer<Optional<RefusedException>> stopProcess)
+      Consumer<Optional<BackstayException>> stopProcess)
       throws IOException {
-    ServerConfig config = parts.config();
-    this.parts = parts;
+    ServerConfig config = context.config();
+    this.context = context;
     this.factory = factory;
     this.stopProcess = stopProcess;
-    parts.directory().child(CACHES);
-    parts.directory().sync();
+    context.directory().child(CACHES);
+    context.directory().sync();
     Pool.Settings settings =
         Pool.Settings.of(config.pool().orElseThrow(), config.group(), config.name());
-    this.pool = Pool.start(settings, parts.directory(), mounts, code, parts.time(), this::halted);
+    this.poolInfo =
+        Pool.start(settings, context.directory(), mounts, code, context.env(), this::onHalted);
     this.commands =
-        new PoolCommands(config.name(), pool, parts.directory(), parts.grants(), parts.time());
+        new PoolCommandHandler(
+            config.name(), poolInfo, context.directory(), context.grantVerifier(), context.env());
   }
 
   /** The place for the volumes' indexes, if the volumes are in a pool. */
-  static Optional<Directory> caches(RoleParts parts) throws IOException {
-    return parts.isInPool() ? Optional.of(parts.directory().child(CACHES)) : Optional.empty();
+  static Optional<Directory> cacheDirectory(ServerContext context) throws IOException {
+    return context.isInPool() ? Optional.of(context.directory().child(CACHES)) : Optional.empty();
   }
 
   /**
    * Refuses to start an archive whose configuration has gained or lost its pool: it would claim to
    * have no volumes (rule P1).
    */
-  public static void requireSameLayout(RoleParts parts) throws RefusedException, IOException {
-    boolean hasPool = parts.config().pool().isPresent();
+  public static void requireSameLayout(ServerContext context)
+      throws BackstayException, IOException {
+    boolean hasPool = context.config().pool().isPresent();
     String evidence = hasPool ? "volumes" : CACHES;
-    if (!parts.directory().has(evidence)) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+    if (!context.directory().exists(evidence)) return;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 hasPool
                     ? "the configuration has a pool, but the archive was created without one"
                     : "the archive was created with a pool, but the configuration has none")
-            .attempted("start " + parts.config().name())
-            .found(parts.directory().description() + "/" + evidence)
+            .attempted("start " + context.config().name())
+            .found(context.directory().description() + "/" + evidence)
             .next("restore the section 'pool' of the archive's configuration to what it was"));
   }
 
   @Override
-  public void measure(MeterRegistry registry) {
+  public void registerMetrics(MeterRegistry registry) {
     metrics = Optional.of(registry);
-    PoolMeters meters = new PoolMeters(registry);
+    PoolMetrics meters = new PoolMetrics(registry);
     new PeriodicTask(
-            parts.time(),
+            context.env(),
             "update the pool's metrics",
-            METERS_EVERY,
+            METRICS_INTERVAL,
             () -> {
-              if (!isEnding) meters.show(pool.facts());
+              if (!isStopping) meters.update(poolInfo.info());
             })
         .startNow();
   }
 
   @Override
   public void start() throws InterruptedException {
-    Gate done = parts.time().forkAll("open the pool", List.of(this::open));
-    for (long i = START_PATIENCE.dividedBy(OBSTACLE_PATIENCE); i > 0; i--) {
-      if (done.await(OBSTACLE_PATIENCE)) return;
+    WakeSignal done = context.env().forkAll("open the pool", List.of(this::open));
+    for (long i = START_TIMEOUT.dividedBy(OBSTACLE_TIMEOUT); i > 0; i--) {
+      if (done.await(OBSTACLE_TIMEOUT)) return;
       if (hasObstacle()) break;
     }
-    LOG.warn(notOpen().refusal().message());
+    LOG.warn(notOpenError().error().message());
   }
 
   /** A pool that is merely being opened lists no disks yet. */
   private boolean hasObstacle() {
-    PoolFacts facts = pool.facts();
-    return facts.state() == PoolFacts.State.UNAVAILABLE && !facts.disks().isEmpty();
+    PoolInfo info = poolInfo.info();
+    return info.state() == PoolInfo.State.UNAVAILABLE && !info.disks().isEmpty();
   }
 
   private void open() {
     try {
-      Directory root = pool.awaitRoot();
-      try (var _ = changing.hold()) {
-        if (isEnding) return;
-        ArchiveService archive = factory.create(parts.inPool(root));
-        metrics.ifPresent(archive::measure);
-        archive.start(Optional.of(pool));
-        open = Optional.of(new Open(archive, root));
+      Directory root = poolInfo.awaitRoot();
+      try (var _ = changeLock.acquire()) {
+        if (isStopping) return;
+        ArchiveService archive = factory.create(context.withPoolRoot(root));
+        metrics.ifPresent(archive::registerMetrics);
+        archive.start(Optional.of(poolInfo));
+        open = Optional.of(new OpenArchive(archive, root));
       }
     } catch (IOException | RuntimeException e) {
-      if (isEnding) return;
+      if (isStopping) return;
       LOG.error("the archive cannot start on its pool", e);
       stopProcess.accept(
           Optional.of(
-              new RefusedException(
-                  Refusal.of(RefusalCode.SERVER_FAILED, "the archive cannot start on its pool")
-                      .attempted("start " + parts.config().name())
+              new BackstayException(
+                  ErrorInfo.of(ErrorCode.SERVER_FAILED, "the archive cannot start on its pool")
+                      .attempted("start " + context.config().name())
                       .found(e.toString()))));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -174,86 +177,86 @@ public final class PooledArchive implements RoleService {
   }
 
   /** The caller may hold locks that the archive needs in order to stop. */
-  private void halted() {
-    isEnding = true;
+  private void onHalted() {
+    isStopping = true;
     commands.stop();
-    LOG.error("{} restarts, because its pool has lost too many disks", parts.config().name());
-    parts.time().fork("stop for the pool", () -> stopProcess.accept(Optional.empty()));
+    LOG.error("{} restarts, because its pool has lost too many disks", context.config().name());
+    context.env().fork("stop for the pool", () -> stopProcess.accept(Optional.empty()));
   }
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    CommandRights.requireRole(peer, command);
-    if (PoolCommands.concern(command)) return commands.answer(peer, command);
-    return archive().answer(peer, command);
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    CommandAuthoriser.requireRole(peer, command);
+    if (PoolCommandHandler.canHandle(command)) return commands.handle(peer, command);
+    return archive().handle(peer, command);
   }
 
   @Override
-  public void converse(Channel channel, Message opening)
-      throws RefusedException, IOException, InterruptedException {
+  public void handleTransfer(Channel channel, Message opening)
+      throws BackstayException, IOException, InterruptedException {
     try {
-      archive().converse(channel, opening);
+      archive().handleTransfer(channel, opening);
     } catch (NoRedundancyException e) {
-      throw waitForDisks(e.getMessage());
+      throw disksMissingError(e.getMessage());
     }
   }
 
   @Override
-  public void leaveFor(CatalogView view) throws RefusedException, IOException {
-    archive().leaveFor(view);
+  public void beforeHistorySwitch(CatalogView view) throws BackstayException, IOException {
+    archive().beforeHistorySwitch(view);
   }
 
-  private ArchiveService archive() throws RefusedException {
-    return open.filter(_ -> !isEnding).orElseThrow(this::notOpen).archive();
+  private ArchiveService archive() throws BackstayException {
+    return open.filter(_ -> !isStopping).orElseThrow(this::notOpenError).archive();
   }
 
-  private RefusedException notOpen() {
-    PoolFacts facts = pool.facts();
+  private BackstayException notOpenError() {
+    PoolInfo info = poolInfo.info();
     List<String> missing =
-        facts.disks().stream()
-            .filter(disk -> disk.state() == PoolFacts.DiskState.MISSING)
-            .map(PoolFacts.Disk::path)
+        info.disks().stream()
+            .filter(disk -> disk.state() == PoolInfo.DiskState.MISSING)
+            .map(PoolInfo.Disk::path)
             .toList();
-    String name = parts.config().name();
-    if (facts.state() != PoolFacts.State.UNAVAILABLE)
-      return new RefusedException(RefusalCode.STARTING, name + " is starting or stopping");
-    return waitForDisks(
+    String name = context.config().name();
+    if (info.state() != PoolInfo.State.UNAVAILABLE)
+      return new BackstayException(ErrorCode.STARTING, name + " is starting or stopping");
+    return disksMissingError(
         "the pool of %s is unavailable: %s"
             .formatted(
                 name,
-                missing.isEmpty() ? facts.reason() : "it waits for " + String.join(", ", missing)));
+                missing.isEmpty() ? info.reason() : "it waits for " + String.join(", ", missing)));
   }
 
-  private static RefusedException waitForDisks(String message) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.UNREACHABLE, message)
+  private static BackstayException disksMissingError(String message) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.UNREACHABLE, message)
             .next(
                 "mount the missing disks, and the archive continues by itself; for details:"
                     + " backstay disk status"));
   }
 
   @Override
-  public Optional<PoolFacts> pool() {
-    return Optional.of(pool.facts());
+  public Optional<PoolInfo> poolInfo() {
+    return Optional.of(poolInfo.info());
   }
 
   @Override
   public Optional<Directory> poolRoot() {
-    return open.map(Open::root);
+    return open.map(OpenArchive::root);
   }
 
   @Override
-  public List<Stability.Delayed> delayed() {
-    return parts.crashes().delayed();
+  public List<StabilityInfo.DelayedWork> delayedWork() {
+    return context.crashLoopBreaker().delayedWork();
   }
 
   @Override
   public void stop() throws InterruptedException {
-    isEnding = true;
+    isStopping = true;
     commands.stop();
-    try (var _ = changing.hold();
-        pool) {
+    try (var _ = changeLock.acquire();
+        poolInfo) {
       if (open.isPresent()) open.get().archive().stop();
     } catch (IOException e) {
       LOG.warn("the pool was not closed cleanly; durable data is safe: {}", e.toString());

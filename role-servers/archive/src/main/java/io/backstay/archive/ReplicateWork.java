@@ -1,25 +1,25 @@
 package io.backstay.archive;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.points.KnownDamage;
-import io.backstay.archive.points.PointImages;
-import io.backstay.archive.points.VolumeHistories;
-import io.backstay.archive.retention.Locks;
+import io.backstay.archive.points.DamageAssessor;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.retention.MergeWork;
+import io.backstay.archive.retention.RetentionLocker;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.server.RoleParts;
+import io.backstay.server.ServerContext;
 import io.backstay.volume.LedgerEntry;
-import io.backstay.volume.OperationRole.Conclusion;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
 import io.backstay.volume.RunningOperation;
-import io.backstay.volume.Task;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,68 +31,70 @@ import java.util.Optional;
  * the next replication finds a common point (rule R3).
  */
 record ReplicateWork(
-    RoleParts parts,
-    VolumeStore<ArchiveVolume> store,
-    VolumeHistories histories,
-    PointImages points,
-    MergeWork merges,
-    Locks locks)
-    implements Task<ArchiveVolume, Work.Replicate> {
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points,
+    MergeWork mergeWork,
+    RetentionLocker locks)
+    implements OperationTask<ArchiveVolume, Work.Replicate> {
   /** The shared point is released if the other archive stays unreachable this long. */
-  private static final Duration SHARED_FOR = Duration.ofDays(7);
+  private static final Duration COMMON_POINT_HOLD = Duration.ofDays(7);
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Replicate replicate)
-      throws RefusedException, IOException {
-    ProtectionRecord record = before.record().orElseThrow();
-    String me = parts.config().name();
-    if (replicate.archive().equals(me) || !record.copies().contains(replicate.archive()))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the destination archive does not store the volume")
+  public ArchiveVolume admit(
+      ArchiveVolume before, Command.StartOperation start, Work.Replicate replicate)
+      throws BackstayException, IOException {
+    VolumeRecord record = before.record().orElseThrow();
+    String me = context.config().name();
+    if (replicate.archive().equals(me) || !record.allArchives().contains(replicate.archive()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the destination archive does not store the volume")
               .attempted("replicate %s to %s".formatted(start.volume(), replicate.archive()))
-              .found("the volume's archives: " + String.join(", ", record.copies()))
+              .found("the volume's archives: " + String.join(", ", record.allArchives()))
               .next("run the command again to add the archive"));
-    return holding(before, start.operation());
+    return withHold(before, start.operation());
   }
 
   /** Places a hold on the newest point, which is the point to copy. */
-  private ArchiveVolume holding(ArchiveVolume before, String operation)
-      throws RefusedException, IOException {
+  private ArchiveVolume withHold(ArchiveVolume before, String operation)
+      throws BackstayException, IOException {
     Point newest =
         points
-            .of(before)
+            .restorablePoints(before)
             .newest()
             .orElseThrow(() ->
-                new RefusedException(
-                    Refusal.of(RefusalCode.POINT_NOT_FOUND, "there is nothing to replicate")
+                new BackstayException(
+                    ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "there is nothing to replicate")
                         .attempted(
                             "replicate %s from %s"
-                                .formatted(before.volume(), parts.config().name()))
+                                .formatted(before.volume(), context.config().name()))
                         .next("backstay backup full " + before.volume())));
-    return before.hold(
+    return before.withHold(
         new Hold(
             operation,
             newest.gid(),
-            parts.holdClock().now().plus(ArchiveVolume.HELD_AFTER_PARKING)));
+            context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
   }
 
   @Override
-  public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Work.Replicate replicate)
-      throws RefusedException, IOException, InterruptedException {
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Replicate replicate)
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
     ArchiveVolume now = store.get(volume);
     // The hold may have expired during a long outage of this archive.
-    if (held(now, operation).isEmpty())
-      now = store.change(volume, before -> holding(before, operation.operation()));
-    long gid = held(now, operation).orElseThrow();
+    if (heldGid(now, operation).isEmpty())
+      now = store.change(volume, before -> withHold(before, operation.operationId()));
+    long gid = heldGid(now, operation).orElseThrow();
     WorkResult.Replicated result =
-        new Replication(this, operation, replicate, KnownDamage.isKnown(now)).upTo(gid);
-    return new Conclusion<>(
+        new ReplicationAttempt(this, operation, replicate, DamageAssessor.hasKnownDamage(now))
+            .replicateUpTo(gid);
+    return new Completion<>(
         result,
         before ->
             ended(
-                shared(before, replicate.archive(), result.gid()),
-                operation.operation(),
+                withCommonPointHold(before, replicate.archive(), result.gid()),
+                operation.operationId(),
                 replicate));
   }
 
@@ -102,15 +104,15 @@ record ReplicateWork(
    */
   private static ArchiveVolume ended(
       ArchiveVolume before, String operation, Work.Replicate replicate) {
-    ArchiveVolume after = before.release(operation);
-    ProtectionRecord record = before.record().orElseThrow();
+    ArchiveVolume after = before.withoutHold(operation);
+    VolumeRecord record = before.record().orElseThrow();
     boolean getsLog = record.log().isPresent() && record.archives().contains(replicate.archive());
-    return getsLog ? after.release(Hold.forReplicaAt(replicate.archive())) : after;
+    return getsLog ? after.withoutHold(Hold.replicaHoldId(replicate.archive())) : after;
   }
 
-  private static Optional<Long> held(ArchiveVolume volume, RunningOperation operation) {
+  private static Optional<Long> heldGid(ArchiveVolume volume, RunningOperation operation) {
     return volume.holds().stream()
-        .filter(hold -> hold.operation().equals(operation.operation()))
+        .filter(hold -> hold.operation().equals(operation.operationId()))
         .map(Hold::gid)
         .findFirst();
   }
@@ -120,17 +122,20 @@ record ReplicateWork(
    * this point or is about to receive it. That archive needs no hold, because an archive always
    * keeps its newest point (rule T2).
    */
-  void keepShared(String volume, String archive, long gid) throws IOException {
-    store.update(volume, before -> shared(before, archive, gid));
+  void holdCommonPoint(String volume, String archive, long gid) throws IOException {
+    store.update(volume, before -> withCommonPointHold(before, archive, gid));
   }
 
-  private ArchiveVolume shared(ArchiveVolume before, String archive, long gid) {
-    Hold hold = new Hold(Hold.forReplicaAt(archive), gid, parts.holdClock().now().plus(SHARED_FOR));
-    return before.release(hold.operation()).hold(hold);
+  private ArchiveVolume withCommonPointHold(ArchiveVolume before, String archive, long gid) {
+    Hold hold =
+        new Hold(
+            Hold.replicaHoldId(archive), gid, context.holdClock().now().plus(COMMON_POINT_HOLD));
+    return before.withoutHold(hold.operation()).withHold(hold);
   }
 
   @Override
-  public ArchiveVolume givenUp(ArchiveVolume before, LedgerEntry entry, Work.Replicate replicate) {
+  public ArchiveVolume onAborted(
+      ArchiveVolume before, LedgerEntry entry, Work.Replicate replicate) {
     return ended(before, entry.operation(), replicate);
   }
 }

@@ -3,8 +3,8 @@ package io.backstay.archive;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Hold;
-import io.backstay.model.RefusedException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
@@ -13,17 +13,17 @@ class HeldPointsTest {
   @Test
   void aCompromisedWorkerCannotHoldAllPoints() throws Exception {
     ArchiveVolume volume =
-        ArchiveVolume.unknown("vol0")
-            .hold(Hold.lock(1000, Instant.MAX))
-            .hold(new Hold(Hold.forReplicaAt("a1"), 1001, Instant.MAX));
-    for (int gid = 0; gid < PointAnswers.HELD_POINTS_MAX; gid++) {
-      PointAnswers.requireFew(volume, gid);
-      volume = volume.hold(new Hold("run%d/restore".formatted(gid), gid, Instant.MAX));
+        ArchiveVolume.empty("vol0")
+            .withHold(Hold.forRetentionLock(1000, Instant.MAX))
+            .withHold(new Hold(Hold.replicaHoldId("a1"), 1001, Instant.MAX));
+    for (int gid = 0; gid < PointCommandHandler.HELD_POINTS_MAX; gid++) {
+      PointCommandHandler.requireHoldQuota(volume, gid);
+      volume = volume.withHold(new Hold("run%d/restore".formatted(gid), gid, Instant.MAX));
     }
-    PointAnswers.requireFew(volume, 0);
+    PointCommandHandler.requireHoldQuota(volume, 0);
     ArchiveVolume full = volume;
-    assertThatThrownBy(() -> PointAnswers.requireFew(full, 99))
-        .isInstanceOf(RefusedException.class)
+    assertThatThrownBy(() -> PointCommandHandler.requireHoldQuota(full, 99))
+        .isInstanceOf(BackstayException.class)
         .hasMessageContaining("too many of the volume's points");
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.diff;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.points.TestDiffs;
 import io.backstay.model.Compression;
 import io.backstay.model.Point;
@@ -34,16 +34,16 @@ class DiffChecksumsTest {
 
   @BeforeEach
   void writeALargeDiff() throws IOException {
-    try (DiffDraft draft = new DiffDraft(directory, "draft", BufferPool.aligned(8192));
+    try (DiffDraft draft = new DiffDraft(directory, "draft", BufferPool.allocateAligned(8192));
         SortedDiffWriter writer =
             new SortedDiffWriter(draft, TestDiffs.SESSION.uuid(), Compression.DEFAULT)) {
-      writer.allowTable(40);
+      writer.enableChecksumTable(40);
       for (int i = 0; i < RECORDS; i++)
         writer.add(100L * i, RECORD_BYTES / 512, Kind.NORMAL, content(i));
       writer.finish(draft);
       draft.finish();
       draft.rename("large");
-      KeptDiff ends = TestDiffs.diff(1, 2, false);
+      StoredDiff ends = TestDiffs.diff(1, 2, false);
       sidecar =
           new DiffSidecar(
               "vol0",
@@ -57,10 +57,10 @@ class DiffChecksumsTest {
               1,
               List.of("a0"),
               writer.fileBytes(),
-              writer.packs(),
+              writer.packAddresses(),
               writer.checksums(),
               Optional.empty(),
-              Point.Proof.FROZEN,
+              Point.ConsistencyProof.FROZEN,
               writer.table());
     }
   }
@@ -82,7 +82,8 @@ class DiffChecksumsTest {
 
   private boolean isAcceptedInOrder() throws IOException {
     int[] checksums = Payload.checksumsOf(ByteBuffer.wrap(directory.read("large")));
-    return Arrays.stream(checksums).allMatch(new DiffChecksums(sidecar).new InOrder()::accepts);
+    return Arrays.stream(checksums)
+        .allMatch(new DiffChecksums(sidecar).new StreamVerifier()::verifyNext);
   }
 
   @Test
@@ -97,12 +98,12 @@ class DiffChecksumsTest {
 
   @Test
   void damageInTheDataIsDetected() throws IOException {
-    assertNoticed(sidecar.tableAt() / 2);
+    assertNoticed(sidecar.tableOffset() / 2);
   }
 
   @Test
   void damageInTheTableIsDetected() throws IOException {
-    assertNoticed(sidecar.tableAt() + 9);
+    assertNoticed(sidecar.tableOffset() + 9);
   }
 
   private void assertNoticed(long position) throws IOException {

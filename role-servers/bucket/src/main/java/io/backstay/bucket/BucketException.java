@@ -1,36 +1,36 @@
 package io.backstay.bucket;
 
-import io.backstay.model.Explained;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.ErrorInfoProvider;
 import java.io.IOException;
 import java.util.Optional;
 
 /** A request to an object store failed, or returned something else than was stored. */
-public final class BucketException extends IOException implements Explained {
+public final class BucketException extends IOException implements ErrorInfoProvider {
   private static final long serialVersionUID = 1L;
 
-  private final transient Refusal refusal;
+  private final transient ErrorInfo error;
 
   private final transient Optional<ObjectRef> object;
 
-  public BucketException(Refusal refusal) {
-    this(refusal, Optional.empty());
+  public BucketException(ErrorInfo error) {
+    this(error, Optional.empty());
   }
 
-  private BucketException(Refusal refusal, Optional<ObjectRef> object) {
-    super(refusal.message() + (refusal.found().isEmpty() ? "" : ": " + refusal.found()));
-    this.refusal = refusal;
+  private BucketException(ErrorInfo error, Optional<ObjectRef> object) {
+    super(error.message() + (error.found().isEmpty() ? "" : ": " + error.found()));
+    this.error = error;
     this.object = object;
   }
 
   /**
-   * @param how completes a sentence that starts with the object's name, such as "is missing"
+   * @param detail completes a sentence that starts with the object's name, such as "is missing"
    */
-  public static BucketException damaged(ObjectRef object, String how) {
+  public static BucketException damaged(ObjectRef object, String detail) {
     return new BucketException(
-        Refusal.of(RefusalCode.CORRUPT, "an object in the bucket is missing or damaged")
-            .found(object.name() + " " + how)
+        ErrorInfo.of(ErrorCode.CORRUPT, "an object in the bucket is missing or damaged")
+            .found(object.name() + " " + detail)
             .next("points that do not need this object can still be restored; try another point"),
         Optional.of(object));
   }
@@ -38,8 +38,8 @@ public final class BucketException extends IOException implements Explained {
   /** For an object, or a prefix of objects, that no lock of ours protects. */
   public static BucketException deletionDenied(String name) {
     return new BucketException(
-        Refusal.of(
-                RefusalCode.NOT_AUTHORISED,
+        ErrorInfo.of(
+                ErrorCode.NOT_AUTHORISED,
                 "the store refuses to delete an object that Backstay has not locked")
             .attempted("delete " + name)
             .next(
@@ -48,12 +48,12 @@ public final class BucketException extends IOException implements Explained {
 
   static BucketException invalidListing(String found) {
     return new BucketException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "the bucket's listing cannot be used")
+        ErrorInfo.of(ErrorCode.UNSUPPORTED, "the bucket's listing cannot be used")
             .found(found)
             .next("check the store, and who else writes to the bucket"));
   }
 
-  static BucketException ofOtherSize(ObjectRef object, long foundBytes) {
+  static BucketException sizeMismatch(ObjectRef object, long foundBytes) {
     return damaged(object, "has %d bytes instead of %d".formatted(foundBytes, object.bytes()));
   }
 
@@ -73,8 +73,8 @@ public final class BucketException extends IOException implements Explained {
   }
 
   @Override
-  public Refusal refusal() {
-    return refusal;
+  public ErrorInfo error() {
+    return error;
   }
 
   /** Whether the store works, but one object is missing, cold or changed. */
@@ -89,6 +89,6 @@ public final class BucketException extends IOException implements Explained {
 
   /** Whether the same request may succeed later, without anybody's help. */
   public boolean isTemporary() {
-    return refusal.code().advice() == RefusalCode.Advice.RETRY;
+    return error.code().retryAdvice() == ErrorCode.RetryAdvice.RETRY;
   }
 }

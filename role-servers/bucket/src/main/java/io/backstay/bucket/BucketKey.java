@@ -34,7 +34,7 @@ public final class BucketKey {
   private static final String HMAC = "HmacSHA256";
 
   private final StreamingAead cipher;
-  private final SecretKeySpec naming;
+  private final SecretKeySpec pseudonymKey;
 
   /**
    * @param secret from {@link #generate}
@@ -42,7 +42,7 @@ public final class BucketKey {
   @AccessesPartialKey
   public BucketKey(Bytes secret) {
     byte[] both = secret.toArray();
-    this.naming = new SecretKeySpec(both, HALF_BYTES, HALF_BYTES, HMAC);
+    this.pseudonymKey = new SecretKeySpec(both, HALF_BYTES, HALF_BYTES, HMAC);
     try {
       var parameters =
           AesGcmHkdfStreamingParameters.builder()
@@ -74,7 +74,7 @@ public final class BucketKey {
   public String pseudonym(String name) {
     try {
       Mac mac = Mac.getInstance(HMAC);
-      mac.init(naming);
+      mac.init(pseudonymKey);
       return HexFormat.of()
           .formatHex(mac.doFinal(name.getBytes(StandardCharsets.UTF_8)), 0, PSEUDONYM_BYTES);
     } catch (GeneralSecurityException e) {
@@ -83,35 +83,35 @@ public final class BucketKey {
   }
 
   /** An upper bound for the encrypted size of this many bytes. */
-  static int roomFor(int plainBytes) {
+  static int maxEncryptedBytes(int plainBytes) {
     return HEADER_BYTES + plainBytes + (plainBytes / (SEGMENT_BYTES - TAG_BYTES) + 2) * TAG_BYTES;
   }
 
   /** Appends the ciphertext to the buffer. It is complete once the channel is closed. */
-  WritableByteChannel encrypting(String name, ByteBuffer into) throws IOException {
+  WritableByteChannel encryptingChannel(String name, ByteBuffer into) throws IOException {
     try {
       return cipher.newEncryptingChannel(
-          Buffers.writing(into), name.getBytes(StandardCharsets.UTF_8));
+          BufferAdapters.writableChannel(into), name.getBytes(StandardCharsets.UTF_8));
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("cannot encrypt " + name, e);
     }
   }
 
   /** Reads the plain text of an object that is completely in memory. */
-  Plain decrypting(ObjectRef object, ByteBuffer content) throws IOException {
+  PlaintextReader decryptingReader(ObjectRef object, ByteBuffer content) throws IOException {
     String name = object.name();
     try {
-      return new Plain(
+      return new PlaintextReader(
           object,
           cipher.newDecryptingChannel(
-              Buffers.reading(content), name.getBytes(StandardCharsets.UTF_8)));
+              BufferAdapters.readableChannel(content), name.getBytes(StandardCharsets.UTF_8)));
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("cannot decrypt " + name, e);
     }
   }
 
   /** The plain text of one object. Every byte is authenticated before it is returned. */
-  record Plain(ObjectRef object, ReadableByteChannel channel) {
+  record PlaintextReader(ObjectRef object, ReadableByteChannel channel) {
     /** Fills the buffer. Returns false if the object ends first. */
     boolean read(ByteBuffer into) throws BucketException {
       try {

@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
  */
 public record BucketMarker(String keyId, String medium, String signature) {
   private static final Pattern NAME =
-      Pattern.compile(Bucket.MARKER + "(ID)(?:-(ID)-(ID))?".replace("ID", "[0-9a-f]{16}"));
+      Pattern.compile(EncryptedBucket.MARKER + "(ID)(?:-(ID)-(ID))?".replace("ID", "[0-9a-f]{16}"));
   private static final int MARKERS_MAX = 100;
 
   static BucketMarker of(BucketKey key, String medium) {
@@ -26,10 +26,10 @@ public record BucketMarker(String keyId, String medium, String signature) {
   }
 
   /** The markers in a store. Those of an older format have an empty medium and signature. */
-  public static Set<BucketMarker> in(ObjectStore store) throws IOException {
+  public static Set<BucketMarker> list(ObjectStore store) throws IOException {
     Set<BucketMarker> markers = new HashSet<>();
     store.list(
-        Bucket.MARKER,
+        EncryptedBucket.MARKER,
         entry -> {
           Matcher name = NAME.matcher(entry.object().name());
           if (name.matches())
@@ -49,6 +49,6 @@ public record BucketMarker(String keyId, String medium, String signature) {
   }
 
   String name() {
-    return "%s%s-%s-%s".formatted(Bucket.MARKER, keyId, medium, signature);
+    return "%s%s-%s-%s".formatted(EncryptedBucket.MARKER, keyId, medium, signature);
   }
 }

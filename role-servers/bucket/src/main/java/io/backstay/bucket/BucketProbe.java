@@ -1,7 +1,7 @@
 package io.backstay.bucket;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +14,7 @@ import java.util.Optional;
  * Tries everything that uploads, restores and retention will need, so that a bucket which cannot
  * work is refused when it is added.
  */
-public record BucketProbe(Bucket bucket) {
+public record BucketProbe(EncryptedBucket bucket) {
   /** Long enough to outlast the probe if the clocks differ, and short enough to cost nothing. */
   private static final Duration TEST_LOCK = Duration.ofMinutes(10);
 
@@ -28,23 +28,23 @@ public record BucketProbe(Bucket bucket) {
    * @param lock zero if no locks are wanted
    */
   public void run(Duration lock) throws IOException {
-    boolean isNew = BucketMarker.in(bucket.store()).isEmpty();
-    if (!isNew && bucket.medium().isEmpty())
-      throw refused(
-          RefusalCode.NOT_EMPTY,
+    boolean isNew = BucketMarker.list(bucket.store()).isEmpty();
+    if (!isNew && bucket.findMedium().isEmpty())
+      throw probeError(
+          ErrorCode.NOT_EMPTY,
           "this address already holds a copy with another key, or in an older format",
           "choose another prefix or directory; to recover the group that made the copy: backstay kit restore URL");
-    ObjectRef plain = bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.empty());
+    ObjectRef plain = bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.empty());
     bucket.read(plain);
-    if (Bucket.originals(bucket.store(), plain.name()).isEmpty())
-      throw refused(
-          RefusalCode.UNSUPPORTED,
+    if (EncryptedBucket.listFirstVersions(bucket.store(), plain.name()).isEmpty())
+      throw probeError(
+          ErrorCode.UNSUPPORTED,
           "the store does not list an object that it has just accepted",
           "use a store with consistent listings");
     if (!bucket.store().delete(plain)) throw BucketException.deletionDenied(plain.name());
     if (!lock.isZero())
-      proveLocks(
-          new ObjectLocks(bucket, lock).now().plus(TEST_LOCK).truncatedTo(ChronoUnit.SECONDS));
+      verifyLocks(
+          new ObjectLockPolicy(bucket, lock).now().plus(TEST_LOCK).truncatedTo(ChronoUnit.SECONDS));
     if (isNew)
       bucket
           .store()
@@ -56,32 +56,34 @@ public record BucketProbe(Bucket bucket) {
 
   /** Whether the store deletes an unlocked object. It gives the same error for a lock. */
   public boolean canDelete() throws IOException {
-    return bucket.store().delete(bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.empty()));
+    return bucket
+        .store()
+        .delete(bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.empty()));
   }
 
   /** Some stores accept a lock and then ignore it, so only a failed deletion is proof (rule Q8). */
-  private void proveLocks(Instant until) throws IOException {
+  private void verifyLocks(Instant until) throws IOException {
     ObjectRef locked;
     try {
-      locked = bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.of(until));
+      locked = bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.of(until));
     } catch (BucketException e) {
       if (e.isTemporary()) throw e;
       throw new BucketException(
-          Refusal.of(RefusalCode.UNSUPPORTED, "the store refuses to lock an object")
-              .found(e.refusal().found())
+          ErrorInfo.of(ErrorCode.UNSUPPORTED, "the store refuses to lock an object")
+              .found(e.error().found())
               .next(
                   "enable Object Lock for the bucket and allow s3:PutObjectRetention, or omit --lock"));
     }
     if (bucket.store().delete(locked))
-      throw refused(
-          RefusalCode.UNSUPPORTED,
+      throw probeError(
+          ErrorCode.UNSUPPORTED,
           "the store does not enforce locks: it accepted a lock, and then deleted the locked object",
           "use a store that supports S3 Object Lock, or omit --lock");
     bucket.store().lock(locked, until.plusSeconds(1));
     bucket.read(locked);
   }
 
-  private static BucketException refused(RefusalCode code, String message, String next) {
-    return new BucketException(Refusal.of(code, message).attempted("test the bucket").next(next));
+  private static BucketException probeError(ErrorCode code, String message, String next) {
+    return new BucketException(ErrorInfo.of(code, message).attempted("test the bucket").next(next));
   }
 }

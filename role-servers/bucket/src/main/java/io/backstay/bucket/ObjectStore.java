@@ -2,7 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -42,10 +42,10 @@ public interface ObjectStore extends Closeable {
   }
 
   /** Opens the store at an address. No request is sent yet. */
-  static ObjectStore at(BucketAddress address, Optional<BucketCredentials> credentials, Time time) {
+  static ObjectStore open(BucketAddress address, Optional<BucketCredentials> credentials, Env env) {
     return address.isDirectory()
-        ? new DirectoryStore(Path.of(address.url()), time)
-        : new S3Store(address, credentials.orElseThrow(), time);
+        ? new DirectoryObjectStore(Path.of(address.url()), env)
+        : new S3ObjectStore(address, credentials.orElseThrow(), env);
   }
 
   /**
@@ -85,13 +85,13 @@ public interface ObjectStore extends Closeable {
   void lock(ObjectRef object, Instant until) throws IOException;
 
   /** The store's own time, to the second; empty if it has no clock. */
-  Optional<Instant> clock() throws IOException;
+  Optional<Instant> serverTime() throws IOException;
 
   /**
    * The names of the lifecycle rules that would expire or freeze objects under the prefix; empty if
    * the rules cannot be read.
    */
-  Optional<List<String>> harmfulRules() throws IOException;
+  Optional<List<String>> harmfulLifecycleRules() throws IOException;
 
   @Override
   default void close() {}

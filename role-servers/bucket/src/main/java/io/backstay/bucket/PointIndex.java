@@ -1,6 +1,6 @@
 package io.backstay.bucket;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -31,32 +31,32 @@ public final class PointIndex {
    *     it was uploaded
    * @param unusable records that are damaged, or whose earlier records are missing
    */
-  public record Listing(List<StoredPoint> points, List<Unusable> unusable) {}
+  public record Listing(List<StoredPoint> points, List<UnusableRecord> unusable) {}
 
   /**
-   * @param found the reason, for people
+   * @param reason the reason, for people
    */
-  public record Unusable(Instant received, String found) {}
+  public record UnusableRecord(Instant received, String reason) {}
 
-  private record Read(ObjectStore.Entry entry, PointRecord record) {}
+  private record LoadedRecord(ObjectStore.Entry entry, PointRecord record) {}
 
-  private final Bucket bucket;
+  private final EncryptedBucket bucket;
   private final Map<ObjectRef, PointRecord> cache = new LinkedHashMap<>();
 
-  public PointIndex(Bucket bucket) {
+  public PointIndex(EncryptedBucket bucket) {
     this.bucket = bucket;
   }
 
   /** The pseudonyms of all volumes that have records. */
   public Set<String> volumes() throws IOException {
     Set<String> volumes = new TreeSet<>();
-    Bucket.listOwn(
+    EncryptedBucket.listOwn(
         bucket.store(),
-        Bucket.RECORDS,
+        EncryptedBucket.RECORDS,
         Integer.MAX_VALUE,
         entry -> {
           volumeOf(entry).ifPresent(volumes::add);
-          if (volumes.size() > Bucket.RECORDS_MAX)
+          if (volumes.size() > EncryptedBucket.RECORDS_MAX)
             throw BucketException.invalidListing("it has too many volumes");
         });
     return volumes;
@@ -65,7 +65,8 @@ public final class PointIndex {
   /** The pseudonym of the volume, if the entry is a record. */
   public static Optional<String> volumeOf(ObjectStore.Entry entry) {
     String[] parts = entry.object().name().split("/");
-    boolean isRecord = entry.object().name().startsWith(Bucket.RECORDS) && parts.length > 2;
+    boolean isRecord =
+        entry.object().name().startsWith(EncryptedBucket.RECORDS) && parts.length > 2;
     return isRecord && entry.kind() != ObjectStore.Kind.DELETE_MARKER
         ? Optional.of(parts[1])
         : Optional.empty();
@@ -78,35 +79,37 @@ public final class PointIndex {
    * @param isTrusted selects the records to read, for example by the time they were received
    */
   public Listing list(String volume, Predicate<ObjectStore.Entry> isTrusted)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     List<ObjectStore.Entry> entries =
-        Bucket.originals(bucket.store(), Bucket.RECORDS + volume + "/").stream()
+        EncryptedBucket.listFirstVersions(bucket.store(), EncryptedBucket.RECORDS + volume + "/")
+            .stream()
             .filter(isTrusted)
             .toList();
     Map<ObjectRef, PointRecord> records = new ConcurrentHashMap<>();
-    List<Unusable> unusable = Collections.synchronizedList(new ArrayList<>());
-    Workers.forEach(
-        bucket.time(),
+    List<UnusableRecord> unusable = Collections.synchronizedList(new ArrayList<>());
+    ParallelRunner.forEach(
+        bucket.env(),
         entries,
         entry -> {
           try {
             records.put(entry.object(), outline(entry.object(), volume));
           } catch (BucketException e) {
             if (!e.isDamage()) throw e;
-            unusable.add(new Unusable(entry.received(), e.refusal().found()));
+            unusable.add(new UnusableRecord(entry.received(), e.error().found()));
           }
         });
     // The first record with an id wins, so that a forgery cannot take the place of a real base.
-    Map<SeriesName, Map<String, Read>> bySeries = new HashMap<>();
+    Map<SeriesName, Map<String, LoadedRecord>> bySeries = new HashMap<>();
     for (ObjectStore.Entry entry : entries) {
       PointRecord record = records.get(entry.object());
       if (record != null)
         bySeries
             .computeIfAbsent(record.series(), _ -> new LinkedHashMap<>())
-            .putIfAbsent(record.id(), new Read(entry, record));
+            .putIfAbsent(record.id(), new LoadedRecord(entry, record));
     }
     List<StoredPoint> points = new ArrayList<>();
-    for (Map<String, Read> series : bySeries.values()) points.addAll(points(series, unusable));
+    for (Map<String, LoadedRecord> series : bySeries.values())
+      points.addAll(points(series, unusable));
     points.sort(
         Comparator.comparingLong((StoredPoint one) -> one.record().point().gid())
             .thenComparing(StoredPoint::received));
@@ -116,18 +119,19 @@ public final class PointIndex {
   /**
    * @param series by id, in the order received
    */
-  private static Collection<StoredPoint> points(Map<String, Read> series, List<Unusable> unusable) {
+  private static Collection<StoredPoint> points(
+      Map<String, LoadedRecord> series, List<UnusableRecord> unusable) {
     Map<String, StoredPoint> byId = new HashMap<>();
     // A diff has a higher gid than its base, so the base is always linked first.
-    for (Read one :
+    for (LoadedRecord one :
         series.values().stream()
-            .sorted(Comparator.comparingLong(read -> read.record.point().gid()))
+            .sorted(Comparator.comparingLong(loadedRecord -> loadedRecord.record.point().gid()))
             .toList()) {
       PointRecord record = one.record;
       Optional<StoredPoint> base = record.base().map(byId::get);
       if (record.base().isPresent() && base.isEmpty()) {
         unusable.add(
-            new Unusable(
+            new UnusableRecord(
                 one.entry.received(),
                 "gid %d needs an earlier record that is missing".formatted(record.point().gid())));
         continue;
@@ -144,9 +148,9 @@ public final class PointIndex {
     synchronized (cache) {
       if (cache.containsKey(object)) return cache.get(object);
     }
-    PointRecord record = bucket.read(object, PointRecord.class).outline();
+    PointRecord record = bucket.read(object, PointRecord.class).withoutPieces();
     boolean isInPlace =
-        object.name().startsWith(record.series().records(record.id()))
+        object.name().startsWith(record.series().recordPrefix(record.id()))
             && bucket.key().pseudonym(record.volume()).equals(volume);
     if (!isInPlace) throw BucketException.damaged(object, "describes another upload");
     synchronized (cache) {

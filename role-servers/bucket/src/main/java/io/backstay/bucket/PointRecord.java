@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * The object that makes a point. It is uploaded after all of the point's data (rule Q5).
  *
  * @param id random; the pieces of this upload have it in their names
- * @param born distinguishes volumes that had the same name (rule R0)
+ * @param createdVersion distinguishes volumes that had the same name (rule R0)
  * @param archive the archive that uploaded the point
  * @param history the group's history at that time
  * @param origin the point's position in the volume's log, which an archive needs to store it again
@@ -21,7 +21,7 @@ public record PointRecord(
     String id,
     SeriesName series,
     String volume,
-    long born,
+    long createdVersion,
     String archive,
     String history,
     Point point,
@@ -55,7 +55,7 @@ public record PointRecord(
     }
 
     /** These pieces after {@link #latest} were stored in a manifest. */
-    Pieces listedIn(ObjectRef manifest) {
+    Pieces withManifest(ObjectRef manifest) {
       return new Pieces(append(manifests, manifest), List.of(), bytes);
     }
 
@@ -72,16 +72,17 @@ public record PointRecord(
   }
 
   public PointRecord with(Pieces others) {
-    return new PointRecord(id, series, volume, born, archive, history, point, origin, base, others);
+    return new PointRecord(
+        id, series, volume, createdVersion, archive, history, point, origin, base, others);
   }
 
   /** This record without its references, for holding many records in memory. */
-  public PointRecord outline() {
+  public PointRecord withoutPieces() {
     return with(new Pieces(List.of(), List.of(), pieces.bytes()));
   }
 
   /** Whether this record has the given point. Gid and time together identify a point. */
-  public boolean isOf(Point other) {
+  public boolean matches(Point other) {
     return point.gid() == other.gid() && point.time().equals(other.time());
   }
 }

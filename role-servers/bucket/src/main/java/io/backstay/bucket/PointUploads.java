@@ -1,6 +1,6 @@
 package io.backstay.bucket;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -12,8 +12,8 @@ import java.util.stream.Stream;
  */
 public record PointUploads(List<StoredPoint> all) {
   /** A download of one upload. */
-  public interface Download {
-    void of(StoredPoint upload) throws RefusedException, IOException, InterruptedException;
+  public interface DownloadAction {
+    void download(StoredPoint upload) throws BackstayException, IOException, InterruptedException;
   }
 
   /**
@@ -23,7 +23,8 @@ public record PointUploads(List<StoredPoint> all) {
   public static PointUploads of(StoredPoint first, List<StoredPoint> listed) {
     Stream<StoredPoint> others =
         listed.stream()
-            .filter(one -> one.record().isOf(first.point()) && !one.object().equals(first.object()))
+            .filter(
+                one -> one.record().matches(first.point()) && !one.object().equals(first.object()))
             .sorted(Comparator.comparing(StoredPoint::received));
     return new PointUploads(Stream.concat(Stream.of(first), others).toList());
   }
@@ -33,11 +34,11 @@ public record PointUploads(List<StoredPoint> all) {
   }
 
   /** Tries one upload after the other, as long as they prove to be damaged. */
-  public void downloadAny(Download download)
-      throws RefusedException, IOException, InterruptedException {
+  public void downloadAny(DownloadAction download)
+      throws BackstayException, IOException, InterruptedException {
     for (int i = 0; ; i++) {
       try {
-        download.of(all.get(i));
+        download.download(all.get(i));
         return;
       } catch (BucketException e) {
         if (!e.isDamage() || i == all.size() - 1) throw e;

@@ -17,22 +17,22 @@ public record SeriesName(String volume, String id) {
   }
 
   /** The prefix of all records in the series. */
-  public String records() {
-    return "%s%s/%s/".formatted(Bucket.RECORDS, volume, id);
+  public String recordPrefix() {
+    return "%s%s/%s/".formatted(EncryptedBucket.RECORDS, volume, id);
   }
 
   /** The prefix of all pieces and manifests in the series. */
-  public String pieces() {
-    return "%s%s/%s/".formatted(Bucket.PIECES, volume, id);
+  public String piecePrefix() {
+    return "%s%s/%s/".formatted(EncryptedBucket.PIECES, volume, id);
   }
 
   /** The prefix of one upload's record. It exists more than once if an answer was lost. */
-  public String records(String upload) {
-    return records() + upload + "/";
+  public String recordPrefix(String upload) {
+    return recordPrefix() + upload + "/";
   }
 
   /** The prefix of one upload's pieces and manifests. */
-  public String pieces(String upload) {
-    return pieces() + upload + "/";
+  public String piecePrefix(String upload) {
+    return piecePrefix() + upload + "/";
   }
 }

@@ -1,10 +1,10 @@
 package io.backstay.bucket;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -25,16 +25,16 @@ final class StallGuard {
   static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final Path directory;
-  private final Time time;
-  private final Set<Caller> abandoned = ConcurrentHashMap.newKeySet();
+  private final Env env;
+  private final Set<CallerHandle> abandoned = ConcurrentHashMap.newKeySet();
 
-  StallGuard(Path directory, Time time) {
+  StallGuard(Path directory, Env env) {
     this.directory = directory;
-    this.time = time;
+    this.env = env;
   }
 
   interface Request<T> {
-    T run(Caller caller) throws IOException;
+    T run(CallerHandle caller) throws IOException;
   }
 
   interface Access {
@@ -42,15 +42,15 @@ final class StallGuard {
   }
 
   /** A request's only way to its caller's buffers, which are reused once the caller has left. */
-  static final class Caller {
-    private final Guard lock = new Guard();
+  static final class CallerHandle {
+    private final CloseableLock lock = new CloseableLock();
     private boolean hasProgress;
-    private boolean hasLeft;
+    private boolean isAbandoned;
 
     /** Counts as progress. An exception from the action reaches the caller unchanged. */
     void access(Access action) {
-      try (var _ = lock.hold()) {
-        if (hasLeft) throw new InterruptedIOException("the request was abandoned");
+      try (var _ = lock.acquire()) {
+        if (isAbandoned) throw new InterruptedIOException("the request was abandoned");
         hasProgress = true;
         action.run();
       } catch (IOException e) {
@@ -59,16 +59,16 @@ final class StallGuard {
     }
 
     private boolean takeProgress() {
-      try (var _ = lock.hold()) {
+      try (var _ = lock.acquire()) {
         boolean had = hasProgress;
         hasProgress = false;
         return had;
       }
     }
 
-    private void leave() {
-      try (var _ = lock.hold()) {
-        hasLeft = true;
+    private void abandon() {
+      try (var _ = lock.acquire()) {
+        isAbandoned = true;
       }
     }
   }
@@ -78,22 +78,22 @@ final class StallGuard {
    *     twice that
    */
   <T> T run(String attempted, Request<T> request) throws IOException {
-    if (!abandoned.isEmpty()) throw unresponsive(attempted);
-    Caller caller = new Caller();
+    if (!abandoned.isEmpty()) throw unresponsiveError(attempted);
+    CallerHandle caller = new CallerHandle();
     FutureTask<T> task = new FutureTask<>(() -> request.run(caller));
-    Gate ended = time.gate();
-    time.forkPlatform(
+    WakeSignal ended = env.newSignal();
+    env.forkPlatform(
         attempted,
         () -> {
           task.run();
           abandoned.remove(caller);
-          ended.open();
+          ended.signal();
         });
     try {
       while (!ended.await(TIMEOUT))
         if (!caller.takeProgress()) {
           abandoned.add(caller);
-          if (!task.isDone()) throw unresponsive(attempted);
+          if (!task.isDone()) throw unresponsiveError(attempted);
           abandoned.remove(caller);
         }
       return task.get();
@@ -105,14 +105,14 @@ final class StallGuard {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted while waiting for " + directory);
     } finally {
-      caller.leave();
+      caller.abandon();
     }
   }
 
-  private BucketException unresponsive(String attempted) {
+  private BucketException unresponsiveError(String attempted) {
     return new BucketException(
-        Refusal.of(
-                RefusalCode.UNREACHABLE, "the directory %s does not respond".formatted(directory))
+        ErrorInfo.of(
+                ErrorCode.UNREACHABLE, "the directory %s does not respond".formatted(directory))
             .attempted(attempted)
             .found(
                 "a request has made no progress for at least %d minutes"

@@ -11,7 +11,7 @@ import java.util.Optional;
  * A point in a bucket, together with the earlier points that it needs.
  *
  * @param object the object that holds the record
- * @param record the record's {@link PointRecord#outline outline}
+ * @param record the record's {@link PointRecord#withoutPieces outline}
  * @param base the point that this one's diff changes; empty for a full image
  * @param received when the store received the record
  * @param downloadBytes how much a restore downloads

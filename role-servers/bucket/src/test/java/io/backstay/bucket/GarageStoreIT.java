@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,15 +34,16 @@ class GarageStoreIT extends ObjectStoreContract {
 
   @Override
   ObjectStore open() {
-    return ObjectStore.at(
+    return ObjectStore.open(
         live.plainBucket("bucket" + BUCKETS.incrementAndGet()),
         Optional.of(LiveStore.KEYS),
-        Time.system());
+        Env.system());
   }
 
   @Test
   void itIsRefusedForLocks() throws IOException {
-    Bucket bucket = new Bucket(open(), new BucketKey(BucketKey.generate()), Time.system());
+    EncryptedBucket bucket =
+        new EncryptedBucket(open(), new BucketKey(BucketKey.generate()), Env.system());
     assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
         .hasMessageContaining("does not enforce locks");
     assertThat(listed(bucket.store(), "")).isEmpty();
@@ -52,7 +53,7 @@ class GarageStoreIT extends ObjectStoreContract {
   void anErrorDoesNotRepeatTheAccessKey() {
     var unknown = new BucketCredentials("GKffffffffffffffffffffffff", "wrong", Optional.empty());
     assertThatThrownBy(() ->
-            listed(ObjectStore.at(live.address("ready"), Optional.of(unknown), Time.system()), ""))
+            listed(ObjectStore.open(live.address("ready"), Optional.of(unknown), Env.system()), ""))
         .hasMessageContaining("rejects the credentials")
         .hasMessageNotContaining(unknown.accessKey());
   }

@@ -35,7 +35,7 @@ public final class MemoryStore implements ObjectStore {
     }
   }
 
-  private final Supplier<Instant> clock;
+  private final Supplier<Instant> serverTime;
 
   /** Newest version first. */
   private final NavigableMap<String, List<Version>> objects = new TreeMap<>();
@@ -48,8 +48,8 @@ public final class MemoryStore implements ObjectStore {
 
   public volatile boolean allowsDeletion = true;
 
-  public MemoryStore(Supplier<Instant> clock) {
-    this.clock = clock;
+  public MemoryStore(Supplier<Instant> serverTime) {
+    this.serverTime = serverTime;
   }
 
   @Override
@@ -63,7 +63,7 @@ public final class MemoryStore implements ObjectStore {
   }
 
   private ObjectRef add(String name, Kind kind, ByteBuffer content, Instant lockedUntil) {
-    Version version = new Version("v" + ++versions, clock.get(), kind, content, lockedUntil);
+    Version version = new Version("v" + ++versions, serverTime.get(), kind, content, lockedUntil);
     objects.computeIfAbsent(name, _ -> new ArrayList<>()).addFirst(version);
     return new ObjectRef(name, version.id, content.remaining());
   }
@@ -80,7 +80,7 @@ public final class MemoryStore implements ObjectStore {
   public synchronized ObjectRef locate(ObjectRef object) throws IOException {
     faults.at("get", object.name());
     int bytes = version(object).content.remaining();
-    if (bytes != object.bytes()) throw BucketException.ofOtherSize(object, bytes);
+    if (bytes != object.bytes()) throw BucketException.sizeMismatch(object, bytes);
     return new ObjectRef(object.name(), version(object).id, bytes);
   }
 
@@ -124,7 +124,8 @@ public final class MemoryStore implements ObjectStore {
   public synchronized boolean delete(ObjectRef object) throws IOException {
     faults.at("delete", object.name());
     if (!allowsDeletion) return false;
-    if (find(object).filter(one -> one.lockedUntil.isAfter(clock.get())).isPresent()) return false;
+    if (find(object).filter(one -> one.lockedUntil.isAfter(serverTime.get())).isPresent())
+      return false;
     expire(object);
     faults.at("after delete", object.name());
     return true;
@@ -163,12 +164,12 @@ public final class MemoryStore implements ObjectStore {
   }
 
   @Override
-  public Optional<Instant> clock() {
-    return Optional.of(clock.get());
+  public Optional<Instant> serverTime() {
+    return Optional.of(serverTime.get());
   }
 
   @Override
-  public Optional<List<String>> harmfulRules() {
+  public Optional<List<String>> harmfulLifecycleRules() {
     return Optional.of(List.of());
   }
 }

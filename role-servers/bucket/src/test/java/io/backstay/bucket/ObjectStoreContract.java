@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -28,7 +28,7 @@ abstract class ObjectStoreContract {
   }
 
   static String text(ObjectStore store, ObjectRef object) throws IOException {
-    return new String(Bucket.download(store, object), UTF_8);
+    return new String(EncryptedBucket.download(store, object), UTF_8);
   }
 
   static List<ObjectRef> listed(ObjectStore store, String prefix) throws IOException {
@@ -51,7 +51,7 @@ abstract class ObjectStoreContract {
     new Random(1).nextBytes(content);
     ObjectRef large = store.put("pieces/a/b/c/1", ByteBuffer.wrap(content), Optional.empty());
     ObjectRef other = put(store, "pieces/a/bb/c/2", "other");
-    assertThat(Bucket.download(store, large)).isEqualTo(content);
+    assertThat(EncryptedBucket.download(store, large)).isEqualTo(content);
     assertThat(listed(store, "pieces/a/b/")).containsExactly(large);
     assertThat(listed(store, "pieces/a/b")).containsExactlyInAnyOrder(large, other);
     assertThat(listed(store, "records/")).isEmpty();
@@ -90,8 +90,10 @@ abstract class ObjectStoreContract {
   @Test
   void aBucketIsMarkedForOneKeyOnly() throws Exception {
     ObjectStore store = open();
-    Bucket first = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
-    Bucket second = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+    EncryptedBucket first =
+        new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
+    EncryptedBucket second =
+        new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
     assertThatThrownBy(first::requireMarker)
         .hasMessageContaining("does not contain this group's copy");
     new BucketProbe(first).run(Duration.ZERO);
@@ -106,12 +108,12 @@ abstract class ObjectStoreContract {
   void aListingAndADeletionContinueBeyondOnePage() throws Exception {
     ObjectStore store = open();
     List<Integer> numbers = IntStream.range(0, ObjectStore.PAGE_ENTRIES + 3).boxed().toList();
-    Workers.forEach(
-        Time.system(), numbers, number -> put(store, UPLOAD + "%016x".formatted(number), "x"));
+    ParallelRunner.forEach(
+        Env.system(), numbers, number -> put(store, UPLOAD + "%016x".formatted(number), "x"));
     assertThat(listed(store, "pieces/")).hasSameSizeAs(numbers).doesNotHaveDuplicates();
     ObjectRef foreign = put(store, "pieces/notes.txt", "x");
     assertThat(
-            new Bucket(store, new BucketKey(BucketKey.generate()), Time.system())
+            new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system())
                 .deleteAll("pieces/"))
         .isTrue();
     assertThat(listed(store, "")).as("an object that is not ours").containsExactly(foreign);

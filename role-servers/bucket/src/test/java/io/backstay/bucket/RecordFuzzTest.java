@@ -2,8 +2,8 @@ package io.backstay.bucket;
 
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
-import io.backstay.transfer.Transfer;
+import io.backstay.seam.Env;
+import io.backstay.transfer.TransferListener;
 import io.backstay.twin.FuzzCorpus;
 import io.backstay.twin.MemoryDisk;
 import java.nio.charset.StandardCharsets;
@@ -15,23 +15,23 @@ import org.junit.jupiter.api.Test;
 public class RecordFuzzTest {
   private static final String ID = "0123456789abcdef";
   private static final BucketKey KEY = new BucketKey(BucketKey.generate());
-  private static final PieceMemory MEMORY = new PieceMemory(BufferPool::aligned);
+  private static final PieceBufferPool MEMORY = new PieceBufferPool(BufferPool::allocateAligned);
 
   public static void fuzzerTestOneInput(byte[] input) throws Exception {
 
     MemoryStore store = new MemoryStore(() -> Instant.EPOCH);
-    Bucket bucket = new Bucket(store, KEY, Time.system());
+    EncryptedBucket bucket = new EncryptedBucket(store, KEY, Env.system());
     // The seed's names are replaced, because they depend on the key.
     String volume = KEY.pseudonym("vol0");
     byte[] record =
         new String(input, StandardCharsets.ISO_8859_1)
             .replace("v".repeat(16), volume)
             .getBytes(StandardCharsets.ISO_8859_1);
-    bucket.write(new SeriesName(volume, ID).records(ID), record, Optional.empty());
+    bucket.write(new SeriesName(volume, ID).recordPrefix(ID), record, Optional.empty());
     for (StoredPoint point : new PointIndex(bucket).list(volume, _ -> true).points())
       try (BlockDevice device =
           new MemoryDisk().directory("/restore").createDevice("image", 1 << 20)) {
-        new PointDownload(bucket, MEMORY, Transfer.UNHEARD, 0).restore(point, device, 0);
+        new PointDownloader(bucket, MEMORY, TransferListener.NONE, 0).restore(point, device, 0);
       } catch (BucketException e) {
         // Its pieces are missing.
       }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -46,11 +46,11 @@ class SeaweedStoreIT extends ObjectStoreContract {
   }
 
   private static ObjectStore at(BucketAddress address) {
-    return ObjectStore.at(address, Optional.of(LiveStore.KEYS), Time.system());
+    return ObjectStore.open(address, Optional.of(LiveStore.KEYS), Env.system());
   }
 
-  private static Bucket bucket(ObjectStore store) {
-    return new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+  private static EncryptedBucket bucket(ObjectStore store) {
+    return new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
   }
 
   @Test
@@ -68,7 +68,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void aBucketWithoutObjectLockWorksButIsRefusedForLocks() throws Exception {
     ObjectStore store = at(live.plainBucket("plain"));
-    Bucket bucket = bucket(store);
+    EncryptedBucket bucket = bucket(store);
     assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
         .hasMessageContaining("lock");
     new BucketProbe(bucket).run(Duration.ZERO);
@@ -88,7 +88,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
         .putObject(
             one -> one.bucket("hidden").key("site/" + name), RequestBody.fromString("forged"));
     live.client().deleteObject(one -> one.bucket("hidden").key("site/" + name));
-    assertThat(Bucket.originals(store, "kits/"))
+    assertThat(EncryptedBucket.listFirstVersions(store, "kits/"))
         .extracting(ObjectStore.Entry::object)
         .containsExactly(original);
     assertThat(text(store, original)).isEqualTo("original");
@@ -99,17 +99,18 @@ class SeaweedStoreIT extends ObjectStoreContract {
   void extendingALockDoesNotChangeWhenAnObjectWasReceived() throws Exception {
     ObjectStore store = open();
     ObjectRef object = put(store, "kits/0123456789abcdef/0123456789abcdef", "text");
-    Instant received = Bucket.originals(store, "kits/").getFirst().received();
-    while (!store.clock().orElseThrow().isAfter(received.plusSeconds(1))) Thread.onSpinWait();
+    Instant received = EncryptedBucket.listFirstVersions(store, "kits/").getFirst().received();
+    while (!store.serverTime().orElseThrow().isAfter(received.plusSeconds(1))) Thread.onSpinWait();
     store.lock(object, received.plusSeconds(3600));
-    assertThat(Bucket.originals(store, "kits/").getFirst().received()).isEqualTo(received);
+    assertThat(EncryptedBucket.listFirstVersions(store, "kits/").getFirst().received())
+        .isEqualTo(received);
   }
 
   @Test
   void wrongCredentialsAndAMissingBucketAreNamed() {
     var wrong = new BucketCredentials(LiveStore.KEYS.accessKey(), "wrong", Optional.empty());
     assertThatThrownBy(() ->
-            listed(ObjectStore.at(live.address("ready"), Optional.of(wrong), Time.system()), ""))
+            listed(ObjectStore.open(live.address("ready"), Optional.of(wrong), Env.system()), ""))
         .hasMessageContaining("rejects the credentials");
     assertThatThrownBy(() -> listed(at(live.address("absent")), ""))
         .hasMessageContaining("does not exist");
@@ -118,7 +119,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void onlyLifecycleRulesThatAffectThePrefixAreReported() throws Exception {
     ObjectStore store = at(live.plainBucket("rules"));
-    assertThat(store.harmfulRules()).contains(List.of());
+    assertThat(store.harmfulLifecycleRules()).contains(List.of());
     Function<String, LifecycleRule> expiring =
         prefix ->
             LifecycleRule.builder()
@@ -132,6 +133,6 @@ class SeaweedStoreIT extends ObjectStoreContract {
             one.bucket("rules")
                 .lifecycleConfiguration(
                     all -> all.rules(expiring.apply("site"), expiring.apply("logs"))));
-    assertThat(store.harmfulRules()).contains(List.of("site"));
+    assertThat(store.harmfulLifecycleRules()).contains(List.of("site"));
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.bucket;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.ManualTime;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,7 +33,7 @@ class StallGuardTest {
                   caller.access(() -> isTouched.set(true));
                   return "late";
                 }));
-    Time.system().fork("caller", request);
+    Env.system().fork("caller", request);
     hung.get();
     while (!request.isDone()) time.advance(Duration.ofSeconds(1));
 

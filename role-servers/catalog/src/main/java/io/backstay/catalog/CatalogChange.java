@@ -2,43 +2,45 @@ package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.OpenRun;
-import io.backstay.model.Pass;
 import io.backstay.model.Reservation;
-import io.backstay.model.Revocations;
+import io.backstay.model.RevocationList;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import java.time.Instant;
 import java.util.List;
 
 /**
  * One change to the catalog, as stored in the log. Each change increases the revision of the state
- * by one. A new field or case needs a new {@link LogFile#FORMAT_VERSION}: an older release must
- * refuse such a log, because its next snapshot would lose the unknown parts. The new version is
- * written only once the group has switched to it; see {@link io.backstay.wire.Protocol}.
+ * by one. A new field or case needs a new {@link CatalogLogFormat#FORMAT_VERSION}: an older release
+ * must refuse such a log, because its next snapshot would lose the unknown parts. The new version
+ * is written only once the group has switched to it; see {@link io.backstay.wire.ProtocolVersion}.
  */
 @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
 @JsonSubTypes({
   @JsonSubTypes.Type(value = CatalogChange.ServerWritten.class, name = "server-written"),
   @JsonSubTypes.Type(value = CatalogChange.ServerRemoved.class, name = "server-removed"),
-  @JsonSubTypes.Type(value = CatalogChange.ProtectionWritten.class, name = "protection-written"),
-  @JsonSubTypes.Type(value = CatalogChange.ProtectionRemoved.class, name = "protection-removed"),
-  @JsonSubTypes.Type(value = CatalogChange.Reserved.class, name = "reserved"),
-  @JsonSubTypes.Type(value = CatalogChange.Released.class, name = "released"),
+  @JsonSubTypes.Type(value = CatalogChange.VolumeWritten.class, name = "volume-written"),
+  @JsonSubTypes.Type(value = CatalogChange.VolumeRemoved.class, name = "volume-removed"),
+  @JsonSubTypes.Type(value = CatalogChange.VolumeReserved.class, name = "volume-reserved"),
+  @JsonSubTypes.Type(
+      value = CatalogChange.ReservationReleased.class,
+      name = "reservation-released"),
   @JsonSubTypes.Type(value = CatalogChange.RunEnded.class, name = "run-ended"),
   @JsonSubTypes.Type(value = CatalogChange.GrantDeposited.class, name = "grant-deposited"),
   @JsonSubTypes.Type(value = CatalogChange.PathsPermitted.class, name = "paths-permitted"),
   @JsonSubTypes.Type(value = CatalogChange.ScheduleWritten.class, name = "schedule-written"),
   @JsonSubTypes.Type(value = CatalogChange.ScheduleRemoved.class, name = "schedule-removed"),
-  @JsonSubTypes.Type(value = CatalogChange.PassRecorded.class, name = "pass-recorded"),
-  @JsonSubTypes.Type(value = CatalogChange.PassRevoked.class, name = "pass-revoked"),
-  @JsonSubTypes.Type(value = CatalogChange.AllPassesRevoked.class, name = "all-passes-revoked"),
+  @JsonSubTypes.Type(value = CatalogChange.TokenRecorded.class, name = "token-recorded"),
+  @JsonSubTypes.Type(value = CatalogChange.TokenRevoked.class, name = "token-revoked"),
+  @JsonSubTypes.Type(value = CatalogChange.AllTokensRevoked.class, name = "all-tokens-revoked"),
   @JsonSubTypes.Type(value = CatalogChange.NodesChanged.class, name = "nodes-changed"),
-  @JsonSubTypes.Type(value = CatalogChange.Activated.class, name = "activated"),
+  @JsonSubTypes.Type(value = CatalogChange.HostActivated.class, name = "host-activated"),
   @JsonSubTypes.Type(value = CatalogChange.RunRecorded.class, name = "run-recorded"),
-  @JsonSubTypes.Type(value = CatalogChange.RunForgotten.class, name = "run-forgotten")
+  @JsonSubTypes.Type(value = CatalogChange.RunRemoved.class, name = "run-removed")
 })
 sealed interface CatalogChange {
 
@@ -49,16 +51,16 @@ sealed interface CatalogChange {
   record ServerRemoved(String name) implements CatalogChange {}
 
   /** Replaces the protection record of the volume it names. */
-  record ProtectionWritten(Signed record) implements CatalogChange {}
+  record VolumeWritten(SignedContent record) implements CatalogChange {}
 
   /** Also removes the permissions that operators have granted for the volume. */
-  record ProtectionRemoved(String volume) implements CatalogChange {}
+  record VolumeRemoved(String volume) implements CatalogChange {}
 
   /** Also sets the last epoch of the volume. */
-  record Reserved(Reservation reservation) implements CatalogChange {}
+  record VolumeReserved(Reservation reservation) implements CatalogChange {}
 
   /** The reservation was released, or superseded by another run. */
-  record Released(String volume, long epoch) implements CatalogChange {}
+  record ReservationReleased(String volume, long epoch) implements CatalogChange {}
 
   /**
    * Permanently ends a run that was allowed to destroy data, and revokes its grant (rule K11).
@@ -67,10 +69,10 @@ sealed interface CatalogChange {
   record RunEnded(String originalRunId, Instant at) implements CatalogChange {}
 
   /** Replaces the grant of the run it names (rule U3). Since format version 4. */
-  record GrantDeposited(Signed grant, Instant at) implements CatalogChange {}
+  record GrantDeposited(SignedContent grant, Instant at) implements CatalogChange {}
 
   /** Permits paths for the volume named in the signed content (rule U2). Since format version 4. */
-  record PathsPermitted(Signed permission) implements CatalogChange {}
+  record PathsPermitted(SignedContent permission) implements CatalogChange {}
 
   /** Replaces the schedule with this name (rule S1). Since format version 3. */
   record ScheduleWritten(ScheduleRecord schedule) implements CatalogChange {}
@@ -79,25 +81,25 @@ sealed interface CatalogChange {
   record ScheduleRemoved(String name) implements CatalogChange {}
 
   /** Changes to the passes of the console (rule W2). Since format version 4. */
-  sealed interface OfPasses extends CatalogChange {}
+  sealed interface TokenChange extends CatalogChange {}
 
-  record PassRecorded(Pass pass, Instant at) implements OfPasses {}
+  record TokenRecorded(AccessToken token, Instant at) implements TokenChange {}
 
-  record PassRevoked(Revocations.Revoked pass, Instant at) implements OfPasses {}
+  record TokenRevoked(RevocationList.RevokedToken token, Instant at) implements TokenChange {}
 
-  record AllPassesRevoked(Instant at) implements OfPasses {}
+  record AllTokensRevoked(Instant at) implements TokenChange {}
 
   /** Replaces the operator's list of nodes (rule C17). Since format version 4. */
-  record NodesChanged(Signed nodes) implements CatalogChange {}
+  record NodesChanged(SignedContent nodes) implements CatalogChange {}
 
   /** Names the active host (rule C12). Since format version 4. */
-  record Activated(ActiveHost active) implements CatalogChange {}
+  record HostActivated(ActiveHost active) implements CatalogChange {}
 
   /** Replaces the open run with the same original run id (rule C1). Since format version 4. */
   record RunRecorded(OpenRun run) implements CatalogChange {}
 
   /** Since format version 4. */
-  record RunForgotten(String originalRunId) implements CatalogChange {}
+  record RunRemoved(String originalRunId) implements CatalogChange {}
 
   /** The body of a log entry: changes that become durable atomically. */
   record Batch(List<CatalogChange> changes) {

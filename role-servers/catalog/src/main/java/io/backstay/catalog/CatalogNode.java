@@ -1,26 +1,26 @@
 package io.backstay.catalog;
 
 import io.backstay.model.ActiveHost;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
-import io.backstay.server.CommandRights;
+import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.Gauge;
@@ -58,9 +58,9 @@ import org.slf4j.LoggerFactory;
 public final class CatalogNode implements RoleService {
 
   private static final Logger LOG = LoggerFactory.getLogger(CatalogNode.class);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
-  private static final Duration WATCH_EVERY = Duration.ofSeconds(2);
-  private static final Duration REOPEN_EVERY = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+  private static final Duration WATCH_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration REOPEN_INTERVAL = Duration.ofSeconds(5);
 
   /** Callers keep waiting for a leader only this long after this node last had one. */
   private static final Duration ELECTION_MAX = Duration.ofSeconds(6);
@@ -70,30 +70,30 @@ public final class CatalogNode implements RoleService {
   private final Directory directory;
   private final RaftFiles files;
   private final RecordSigner signer;
-  private final NodeSite site;
-  private final NodeWatch peers;
-  private final Time time;
+  private final NodeContext context;
+  private final PeerMonitor peers;
+  private final Env env;
 
   /** Held while the store is switched. */
-  private final Guard switching = new Guard();
+  private final CloseableLock modeLock = new CloseableLock();
 
   private volatile Mode mode = new Mode.Empty();
   private volatile long ledNanos;
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean stopped;
 
-  /** Used only under {@link #switching}. */
+  /** Used only under {@link #modeLock}. */
   private long noted;
 
   private Optional<String> loggedLeader = Optional.empty();
 
-  /** The commit index at the previous call of {@link #nudge}. */
+  /** The commit index at the previous call of {@link #nudgeFollowers}. */
   private long nudgedAt;
 
   private sealed interface Mode {
     record Single() implements Mode {}
 
-    record Member(RaftStore store) implements Mode {}
+    record Member(RaftCatalogStore store) implements Mode {}
 
     record Empty() implements Mode {}
 
@@ -108,66 +108,66 @@ public final class CatalogNode implements RoleService {
       CatalogService service,
       Directory directory,
       RecordSigner signer,
-      NodeSite site,
-      Time time) {
+      NodeContext context,
+      Env env) {
     this.name = name;
     this.service = service;
     this.directory = directory;
     this.files = new RaftFiles(directory);
     this.signer = signer;
-    this.site = site;
-    this.peers = new NodeWatch(name, site, time);
-    this.time = time;
+    this.context = context;
+    this.peers = new PeerMonitor(name, context, env);
+    this.env = env;
   }
 
   @Override
   public void start() throws IOException {
-    ledNanos = time.nanos();
-    if (RaftFiles.isIn(directory)) {
-      FileStore.deleteFiles(directory); // They were left by an interrupted switch.
+    ledNanos = env.nanoTime();
+    if (RaftFiles.existsIn(directory)) {
+      FileCatalogStore.deleteFiles(directory); // They were left by an interrupted switch.
       open();
     } else {
       service.start();
       mode = new Mode.Single();
     }
-    repeat("look after the node", LOOK_EVERY, this::look);
-    repeat("choose the voters", LOOK_EVERY, this::chooseMembers);
-    repeat("help a follower to catch up", REOPEN_EVERY, this::nudge);
-    TemporalWatch temporal = new TemporalWatch(peers, time);
-    repeat("watch Temporal", WATCH_EVERY, () -> watch(temporal));
+    schedule("look after the node", POLL_INTERVAL, this::poll);
+    schedule("choose the voters", POLL_INTERVAL, this::chooseMembers);
+    schedule("help a follower to catch up", REOPEN_INTERVAL, this::nudgeFollowers);
+    TemporalFailover temporal = new TemporalFailover(peers, env);
+    schedule("watch Temporal", WATCH_INTERVAL, () -> checkTemporal(temporal));
   }
 
-  private void repeat(String name, Duration interval, PeriodicTask.Body body) {
-    tasks.add(new PeriodicTask(time, name, interval, body).start());
+  private void schedule(String name, Duration interval, PeriodicTask.Body body) {
+    tasks.add(new PeriodicTask(env, name, interval, body).start());
   }
 
   // ---- switching the store
 
-  private void look() throws IOException {
-    try (var _ = switching.hold()) {
+  private void poll() throws IOException {
+    try (var _ = modeLock.acquire()) {
       if (stopped) return;
-      if (isReplica()) peers.look(raft().map(RaftStore::commitIndex).orElse(0L));
-      else ledNanos = time.nanos();
+      if (isReplica()) peers.poll(raft().map(RaftCatalogStore::commitIndex).orElse(0L));
+      else ledNanos = env.nanoTime();
       switch (mode) {
         case Mode.Single _ -> {
-          if (service.membership().filter(Membership::isReplicated).isPresent()) found();
+          if (service.membership().filter(Membership::isReplicated).isPresent()) bootstrapRaft();
         }
-        case Mode.Member(RaftStore store) -> lookAsMember(store);
+        case Mode.Member(RaftCatalogStore store) -> pollAsMember(store);
         case Mode.Empty _ -> {
-          Optional<String> cluster = leader().flatMap(NodeFacts::cluster);
+          Optional<String> cluster = leader().flatMap(NodeInfo::cluster);
           if (cluster.isPresent() && isListed(name)) join(cluster.get());
         }
         case Mode.Damaged(String reason, long sinceNanos) -> {
-          if (leader().isPresent()) forget(reason);
-          else if (time.nanos() - sinceNanos > REOPEN_EVERY.toNanos()) open();
+          if (leader().isPresent()) quarantineLog(reason);
+          else if (env.nanoTime() - sinceNanos > REOPEN_INTERVAL.toNanos()) open();
         }
       }
     }
   }
 
-  private void lookAsMember(RaftStore store) throws IOException {
+  private void pollAsMember(RaftCatalogStore store) throws IOException {
     Optional<String> leader = store.leader();
-    if (leader.isPresent()) ledNanos = time.nanos();
+    if (leader.isPresent()) ledNanos = env.nanoTime();
     if (!leader.equals(loggedLeader))
       LOG.info(
           "{} in term {}",
@@ -177,9 +177,9 @@ public final class CatalogNode implements RoleService {
 
     Optional<String> failure = store.failure();
     if (failure.isPresent()) {
-      close(new Mode.Damaged(failure.get(), time.nanos()));
+      close(new Mode.Damaged(failure.get(), env.nanoTime()));
     } else if (isSuperseded(store)) {
-      forget("the catalog continues without this node's log");
+      quarantineLog("the catalog continues without this node's log");
     } else if (store.needsRestart()) {
       close(new Mode.Empty());
       open();
@@ -198,60 +198,63 @@ public final class CatalogNode implements RoleService {
   }
 
   /** Another node that claims to lead. */
-  private Optional<NodeFacts> leader() {
-    return peers.answering().values().stream()
-        .filter(facts -> facts.state() == NodeFacts.State.LEADER)
-        .max(Comparator.comparingLong(NodeFacts::term));
+  private Optional<NodeInfo> leader() {
+    return peers.reachablePeers().values().stream()
+        .filter(info -> info.state() == NodeInfo.State.LEADER)
+        .max(Comparator.comparingLong(NodeInfo::term));
   }
 
   /**
    * Whether an operator has since signed a list for a catalog that does not use this log: after a
    * recovery, or after a return to one node that this node missed (rule C15).
    */
-  private boolean isSuperseded(RaftStore store) {
+  private boolean isSuperseded(RaftCatalogStore store) {
     long own =
-        store.newest().flatMap(state -> state.nodes().list()).map(NodeList::version).orElse(0L);
-    return peers.answering().values().stream()
-        .filter(facts ->
-            facts.state() == NodeFacts.State.LEADER
-                && !facts.cluster().equals(Optional.of(store.identity().cluster())))
-        .anyMatch(facts ->
-            facts
-                .nodes()
-                .flatMap(this::verified)
-                .filter(list -> list.version() > own && list.node(facts.name()).isPresent())
+        store
+            .newestState()
+            .flatMap(state -> state.nodes().list())
+            .map(NodeList::version)
+            .orElse(0L);
+    return peers.reachablePeers().values().stream()
+        .filter(info ->
+            info.state() == NodeInfo.State.LEADER
+                && !info.cluster().equals(Optional.of(store.identity().cluster())))
+        .anyMatch(info ->
+            info.nodes()
+                .flatMap(this::verifiedNodes)
+                .filter(list -> list.version() > own && list.node(info.name()).isPresent())
                 .isPresent());
   }
 
-  private Optional<NodeList> verified(Signed signed) {
+  private Optional<NodeList> verifiedNodes(SignedContent signed) {
     try {
       return Optional.of(signer.verifyNodes(signed));
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       return Optional.empty();
     }
   }
 
   private boolean isListed(String node) {
-    return site.membership().list().flatMap(list -> list.node(node)).isPresent();
+    return context.membership().list().flatMap(list -> list.node(node)).isPresent();
   }
 
   /** A leader that has just removed itself also sees one voter, but that is another node. */
-  private boolean isAlone(RaftStore store) {
+  private boolean isAlone(RaftCatalogStore store) {
     return store.isLeader()
-        && store.isStable()
+        && store.isMembershipStable()
         && store.members().voters().equals(Set.of(store.identity().id()))
         && store.members().standbys().isEmpty()
-        && !store.newest().orElseThrow().membership().isReplicated();
+        && !store.newestState().orElseThrow().membership().isReplicated();
   }
 
   /** The files are deleted only after the same state is durable as the seed. */
-  private void found() throws IOException {
-    CatalogState state = ((FileStore) service.current().orElseThrow()).handOver();
+  private void bootstrapRaft() throws IOException {
+    CatalogState state = ((FileCatalogStore) service.currentStore().orElseThrow()).closeAndExport();
     close(new Mode.Empty());
     String cluster = "%s-%d".formatted(state.history().id(), state.revision());
     try {
-      files.found(new RaftFiles.Identity(NodeFacts.id(name, time.random()), cluster, 0), state);
-      FileStore.deleteFiles(directory);
+      files.bootstrap(new RaftFiles.Identity(NodeInfo.id(name, env.random()), cluster, 0), state);
+      FileCatalogStore.deleteFiles(directory);
     } finally {
       reopen();
     }
@@ -259,11 +262,11 @@ public final class CatalogNode implements RoleService {
   }
 
   /** The Raft log is deleted only after the same state is durable in the files. */
-  private void becomeSingle(RaftStore store) throws IOException {
+  private void becomeSingle(RaftCatalogStore store) throws IOException {
     close(new Mode.Empty());
     try {
-      FileStore.deleteFiles(directory);
-      service.openFiles(() -> store.newest().orElseThrow()).close();
+      FileCatalogStore.deleteFiles(directory);
+      service.openFiles(() -> store.newestState().orElseThrow()).close();
       files.delete();
     } finally {
       reopen();
@@ -273,17 +276,17 @@ public final class CatalogNode implements RoleService {
 
   /** Uses whichever store the directory holds, whether or not a switch has succeeded. */
   private void reopen() throws IOException {
-    if (RaftFiles.isIn(directory)) {
+    if (RaftFiles.existsIn(directory)) {
       open();
       return;
     }
-    mode = new Mode.Damaged("its files cannot be opened", time.nanos());
+    mode = new Mode.Damaged("its files cannot be opened", env.nanoTime());
     service.start();
     mode = new Mode.Single();
   }
 
   private void open() throws IOException {
-    if (!RaftFiles.isIn(directory)) {
+    if (!RaftFiles.existsIn(directory)) {
       reopen();
       return;
     }
@@ -292,7 +295,7 @@ public final class CatalogNode implements RoleService {
       if (damage.isPresent()) throw new DamagedLogException(damage.get());
       Optional<RaftFiles.Identity> identity = files.identity();
       if (identity.isPresent())
-        use(new RaftStore(files, identity.get(), peers, this::notLeader, time));
+        switchMode(new RaftCatalogStore(files, identity.get(), peers, this::notLeaderReply, env));
       else mode = new Mode.Empty();
     } catch (IOException | RuntimeException e) {
       if (!(mode instanceof Mode.Damaged))
@@ -300,35 +303,36 @@ public final class CatalogNode implements RoleService {
             "{} cannot use its Raft log, and waits for a leader to fill it again: {}",
             name,
             e.getMessage());
-      mode = new Mode.Damaged(String.valueOf(e.getMessage()), time.nanos());
+      mode = new Mode.Damaged(String.valueOf(e.getMessage()), env.nanoTime());
     }
   }
 
   /** The id is announced only once it is durable, together with the files that Ratis creates. */
   private void join(String cluster) throws IOException {
-    files.setAside();
-    var identity = new RaftFiles.Identity(NodeFacts.id(name, time.random()), cluster, 0);
-    RaftStore store = new RaftStore(files, identity, peers, this::notLeader, time);
+    files.quarantine();
+    var identity = new RaftFiles.Identity(NodeInfo.id(name, env.random()), cluster, 0);
+    RaftCatalogStore store =
+        new RaftCatalogStore(files, identity, peers, this::notLeaderReply, env);
     try {
       files.write(identity);
     } catch (IOException e) {
       store.close();
       throw e;
     }
-    use(store);
+    switchMode(store);
     LOG.info("{} is waiting to be added as {}", name, identity.id());
   }
 
-  private void forget(String reason) throws IOException {
-    close(new Mode.Damaged(reason, time.nanos()));
-    files.setAside();
+  private void quarantineLog(String reason) throws IOException {
+    close(new Mode.Damaged(reason, env.nanoTime()));
+    files.quarantine();
     mode = new Mode.Empty();
     LOG.warn("{} has put its Raft log aside: {}", name, reason);
   }
 
-  private void use(RaftStore store) {
+  private void switchMode(RaftCatalogStore store) {
     noted = store.identity().committed();
-    service.use(store);
+    service.switchStore(store);
     mode = new Mode.Member(store);
   }
 
@@ -337,29 +341,34 @@ public final class CatalogNode implements RoleService {
     service.stop();
   }
 
-  private Optional<RaftStore> raft() {
-    return mode instanceof Mode.Member(RaftStore store) ? Optional.of(store) : Optional.empty();
+  private Optional<RaftCatalogStore> raft() {
+    return mode instanceof Mode.Member(RaftCatalogStore store)
+        ? Optional.of(store)
+        : Optional.empty();
   }
 
   // ---- the leader's duties
 
   private void chooseMembers() throws IOException, InterruptedException {
-    Optional<RaftStore> leading = raft().filter(RaftStore::isLeader).filter(RaftStore::isStable);
+    Optional<RaftCatalogStore> leading =
+        raft().filter(RaftCatalogStore::isLeader).filter(RaftCatalogStore::isMembershipStable);
     if (leading.isEmpty()) return;
-    RaftStore store = leading.get();
+    RaftCatalogStore store = leading.get();
     Map<String, String> available = new TreeMap<>(Map.of(name, store.identity().id()));
     peers
-        .answering()
-        .forEach((node, facts) -> {
-          if (facts.cluster().equals(Optional.of(store.identity().cluster())))
-            facts.id().ifPresent(id -> available.put(node, id));
+        .reachablePeers()
+        .forEach((node, info) -> {
+          if (info.cluster().equals(Optional.of(store.identity().cluster())))
+            info.id().ifPresent(id -> available.put(node, id));
         });
     RaftMembers present = store.members();
     RaftMembers next =
-        present.next(
-            store.newest().orElseThrow().nodes().list().orElseThrow(), available, peers::silence);
+        present.nextConfiguration(
+            store.newestState().orElseThrow().nodes().list().orElseThrow(),
+            available,
+            peers::timeSinceReply);
     if (next.equals(present)) return;
-    store.change(next);
+    store.changeMembers(next);
     LOG.info("the voters are now {}, and the standbys {}", next.voters(), next.standbys());
   }
 
@@ -367,28 +376,31 @@ public final class CatalogNode implements RoleService {
    * Ratis resends entries that a follower has already acknowledged only together with a new one. In
    * an idle group, a node that was rolled back to a snapshot would therefore stay behind.
    */
-  private void nudge() throws InterruptedException {
-    Optional<RaftStore> leading = raft().filter(RaftStore::isLeader);
+  private void nudgeFollowers() throws InterruptedException {
+    Optional<RaftCatalogStore> leading = raft().filter(RaftCatalogStore::isLeader);
     long before = nudgedAt;
-    nudgedAt = leading.map(RaftStore::commitIndex).orElse(0L);
+    nudgedAt = leading.map(RaftCatalogStore::commitIndex).orElse(0L);
     if (leading.isEmpty() || before != nudgedAt) return;
-    if (peers.answering().values().stream()
-        .anyMatch(facts ->
-            facts.id().isPresent()
-                && leading.get().knows(facts.name())
-                && facts.lastIndex() < before)) leading.get().commitNothing();
+    if (peers.reachablePeers().values().stream()
+        .anyMatch(info ->
+            info.id().isPresent()
+                && leading.get().hasMember(info.name())
+                && info.lastIndex() < before)) leading.get().commitNoOp();
   }
 
-  private void watch(TemporalWatch temporal)
-      throws IOException, RefusedException, InterruptedException {
-    Optional<RaftStore> leading = raft().filter(RaftStore::isLeader);
+  private void checkTemporal(TemporalFailover temporal)
+      throws IOException, BackstayException, InterruptedException {
+    Optional<RaftCatalogStore> leading = raft().filter(RaftCatalogStore::isLeader);
     if (leading.isEmpty()) return;
-    Set<String> candidates = new TreeSet<>(peers.answering().keySet());
+    Set<String> candidates = new TreeSet<>(peers.reachablePeers().keySet());
     candidates.add(name);
     Optional<ActiveHost> next =
-        temporal.look(
-            leading.get().newest().orElseThrow().membership(), leading.get().term(), candidates);
-    if (next.isPresent() && service.decide(new Command.Activate(next.get())) instanceof Reply.Done)
+        temporal.pollForNewHost(
+            leading.get().newestState().orElseThrow().membership(),
+            leading.get().term(),
+            candidates);
+    if (next.isPresent()
+        && service.decide(new Command.SetActiveHost(next.get())) instanceof Reply.Done)
       LOG.warn(
           "the host of {} is now the active one, in generation {}",
           next.get().node(),
@@ -398,104 +410,106 @@ public final class CatalogNode implements RoleService {
   // ---- commands
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    if (command instanceof Command.ForNode) CommandRights.requireRole(peer, command);
-    if (peer.role() == Role.CATALOG && !peer.name().equals(name)) peers.noteAsked(peer.name());
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    if (command instanceof Command.ForNode) CommandAuthoriser.requireRole(peer, command);
+    if (peer.role() == Role.CATALOG && !peer.name().equals(name))
+      peers.recordContactFrom(peer.name());
     return switch (command) {
-      case Command.DescribeNode(boolean details) -> facts(details);
-      case Command.RaftCall call -> deliver(peer.name(), call);
+      case Command.DescribeNode(boolean details) -> info(details);
+      case Command.RaftCall call -> deliverRaftCall(peer.name(), call);
       case Command.ForCatalog _ -> {
         Mode before = mode;
-        if (before instanceof Mode.Empty || before instanceof Mode.Damaged) yield notLeader();
+        if (before instanceof Mode.Empty || before instanceof Mode.Damaged) yield notLeaderReply();
         try {
-          yield service.answer(peer, command);
-        } catch (IOException | RefusedException e) {
+          yield service.handle(peer, command);
+        } catch (IOException | BackstayException e) {
           if (mode.equals(before)) throw e;
-          yield notLeader(); // The store was switched meanwhile, so the caller should try again.
+          yield notLeaderReply(); // The store was switched meanwhile, so the caller should try
+                                  // again.
         }
       }
-      default -> service.answer(peer, command);
+      default -> service.handle(peer, command);
     };
   }
 
-  private Reply deliver(String sender, Command.RaftCall call) throws RefusedException {
-    RaftStore store =
+  private Reply deliverRaftCall(String sender, Command.RaftCall call) throws BackstayException {
+    RaftCatalogStore store =
         raft()
             .orElseThrow(
-                () -> new RefusedException(RefusalCode.STARTING, name + " has no Raft log"));
-    if (isListed(sender) || store.knows(sender)) return store.deliver(sender, call);
-    throw new RefusedException(
-        RefusalCode.NOT_AUTHORISED, sender + " is not a node of the catalog");
+                () -> new BackstayException(ErrorCode.STARTING, name + " has no Raft log"));
+    if (isListed(sender) || store.hasMember(sender)) return store.deliverRaftCall(sender, call);
+    throw new BackstayException(ErrorCode.NOT_AUTHORISED, sender + " is not a node of the catalog");
   }
 
-  private Reply notLeader() {
-    Membership group = site.membership();
+  private Reply notLeaderReply() {
+    Membership group = context.membership();
     Optional<String> leader =
-        raft().flatMap(RaftStore::leader).or(() -> leader().map(NodeFacts::name));
-    boolean isElecting = time.nanos() - ledNanos < ELECTION_MAX.toNanos();
+        raft().flatMap(RaftCatalogStore::leader).or(() -> leader().map(NodeInfo::name));
+    boolean isElecting = env.nanoTime() - ledNanos < ELECTION_MAX.toNanos();
     return new Reply.NotLeader(
         leader.flatMap(group::server).map(ServerRecord::address),
         group.nodes().stream().map(ServerRecord::address).toList(),
         isElecting);
   }
 
-  private NodeFacts facts(boolean details) {
+  private NodeInfo info(boolean details) {
     Mode now = mode;
-    Optional<RaftStore> store =
-        now instanceof Mode.Member(RaftStore own) ? Optional.of(own) : Optional.empty();
-    Optional<CatalogState> state = service.newest();
+    Optional<RaftCatalogStore> store =
+        now instanceof Mode.Member(RaftCatalogStore own) ? Optional.of(own) : Optional.empty();
+    Optional<CatalogState> state = service.newestState();
     long revision = now instanceof Mode.Single ? state.map(CatalogState::revision).orElse(0L) : 0;
-    RaftMembers members = store.map(RaftStore::members).orElse(RaftMembers.NONE);
-    return new NodeFacts(
+    RaftMembers members = store.map(RaftCatalogStore::members).orElse(RaftMembers.NONE);
+    return new NodeInfo(
         name,
         state(now),
         store.map(one -> one.identity().id()),
         store.map(one -> one.identity().cluster()),
-        store.map(RaftStore::term).orElse(0L),
-        store.map(RaftStore::lastIndex).orElse(revision),
-        store.map(RaftStore::commitIndex).orElse(revision),
-        now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftStore::leader),
+        store.map(RaftCatalogStore::term).orElse(0L),
+        store.map(RaftCatalogStore::lastIndex).orElse(revision),
+        store.map(RaftCatalogStore::commitIndex).orElse(revision),
+        now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftCatalogStore::leader),
         List.copyOf(members.voters()),
         List.copyOf(members.standbys()),
-        store.filter(one -> !one.isStable()).isPresent(),
-        peers.seen(),
+        store.filter(one -> !one.isMembershipStable()).isPresent(),
+        peers.peerStates(),
         state.flatMap(one -> one.nodes().signed()),
-        time.now(),
+        env.now(),
         now instanceof Mode.Damaged damaged ? Optional.of(damaged.reason()) : Optional.empty(),
         details ? Optional.of(details(state)) : Optional.empty());
   }
 
-  private static NodeFacts.State state(Mode mode) {
+  private static NodeInfo.State state(Mode mode) {
     return switch (mode) {
-      case Mode.Single _ -> NodeFacts.State.LEADER;
-      case Mode.Empty _ -> NodeFacts.State.EMPTY;
-      case Mode.Damaged _ -> NodeFacts.State.DAMAGED;
-      case Mode.Member(RaftStore store) when store.isLeader() -> NodeFacts.State.LEADER;
-      case Mode.Member(RaftStore store) when store.newest().isEmpty() -> NodeFacts.State.EMPTY;
-      case Mode.Member(RaftStore store) ->
-          store.isCandidate() ? NodeFacts.State.CANDIDATE : NodeFacts.State.FOLLOWER;
+      case Mode.Single _ -> NodeInfo.State.LEADER;
+      case Mode.Empty _ -> NodeInfo.State.EMPTY;
+      case Mode.Damaged _ -> NodeInfo.State.DAMAGED;
+      case Mode.Member(RaftCatalogStore store) when store.isLeader() -> NodeInfo.State.LEADER;
+      case Mode.Member(RaftCatalogStore store) when store.newestState().isEmpty() ->
+          NodeInfo.State.EMPTY;
+      case Mode.Member(RaftCatalogStore store) ->
+          store.isCandidate() ? NodeInfo.State.CANDIDATE : NodeInfo.State.FOLLOWER;
     };
   }
 
-  private NodeFacts.Details details(Optional<CatalogState> state) {
-    return new NodeFacts.Details(
-        raft().map(RaftStore::lastTerm).orElse(0L),
+  private NodeInfo.Details details(Optional<CatalogState> state) {
+    return new NodeInfo.Details(
+        raft().map(RaftCatalogStore::lastTerm).orElse(0L),
         state.map(CatalogState::mark),
         state.map(one -> Cbor.sortedHash(one.snapshot())).orElse(""),
-        state.filter(service::isOld).isPresent(),
-        site.notifies(),
-        site.operators(),
-        site.temporalCertificate());
+        state.filter(service::isRolledBack).isPresent(),
+        context.hasNotifications(),
+        context.operatorCount(),
+        context.temporalCertificate());
   }
 
   /**
    * Without a leader, the node cannot tell whether its last entries are committed, so they count.
    */
   @Override
-  public Optional<CatalogCopy> ownCopy() {
-    boolean isLed = !isReplica() || raft().flatMap(RaftStore::leader).isPresent();
-    return (isLed ? service.newest() : files.read().state()).map(service::signedCopy);
+  public Optional<CatalogCopy> ownCatalogCopy() {
+    boolean isLed = !isReplica() || raft().flatMap(RaftCatalogStore::leader).isPresent();
+    return (isLed ? service.newestState() : files.read().state()).map(service::signedCopy);
   }
 
   @Override
@@ -504,7 +518,7 @@ public final class CatalogNode implements RoleService {
   }
 
   @Override
-  public Optional<CatalogMark> catalogMark() {
+  public Optional<CatalogVersion> catalogMark() {
     return service.catalogMark();
   }
 
@@ -515,57 +529,57 @@ public final class CatalogNode implements RoleService {
 
   /** A node without a log has nothing to quarantine. */
   @Override
-  public void leaveFor(CatalogView view) throws RefusedException {
+  public void beforeHistorySwitch(CatalogView view) throws BackstayException {
     if (mode instanceof Mode.Empty) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.UNSUPPORTED,
-                "a catalog node cannot leave its history while it has a log")
-            .attempted("follow " + view.mark())
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNSUPPORTED, "a catalog node cannot leave its history while it has a log")
+            .attempted("follow " + view.version())
             .next("backstay catalog status"));
   }
 
   @Override
-  public void measure(MeterRegistry registry) {
-    gauge(
+  public void registerMetrics(MeterRegistry registry) {
+    registerGauge(
         registry,
         "leader",
         "1 if this node leads the catalog",
-        () -> state(mode) == NodeFacts.State.LEADER ? 1 : 0);
-    gauge(
+        () -> state(mode) == NodeInfo.State.LEADER ? 1 : 0);
+    registerGauge(
         registry,
         "has.leader",
         "1 if this node knows a leader",
-        () -> facts(false).leader().isPresent() ? 1 : 0);
-    gauge(registry, "term", "the Raft term; 0 for a single node", () -> facts(false).term());
-    gauge(
+        () -> info(false).leader().isPresent() ? 1 : 0);
+    registerGauge(registry, "term", "the Raft term; 0 for a single node", () -> info(false).term());
+    registerGauge(
         registry,
         "commit.index",
         "the newest entry that this node knows to be committed",
-        () -> facts(false).commitIndex());
-    gauge(registry, "nodes", "nodes of the catalog", () -> site.membership().nodes().size());
-    gauge(
+        () -> info(false).commitIndex());
+    registerGauge(
+        registry, "nodes", "nodes of the catalog", () -> context.membership().nodes().size());
+    registerGauge(
         registry,
         "nodes.reachable",
         "nodes that answer this one, including itself",
-        () -> peers.answering().size() + 1);
-    gauge(
+        () -> peers.reachablePeers().size() + 1);
+    registerGauge(
         registry,
         "generation",
         "increases each time Temporal moves",
-        () -> site.membership().generation());
+        () -> context.membership().generation());
   }
 
-  private static void gauge(
-      MeterRegistry registry, String metric, String meaning, Supplier<Number> value) {
-    Gauge.builder("backstay.catalog." + metric, value).description(meaning).register(registry);
+  private static void registerGauge(
+      MeterRegistry registry, String metric, String description, Supplier<Number> value) {
+    Gauge.builder("backstay.catalog." + metric, value).description(description).register(registry);
   }
 
   @Override
   public void stop() {
     stopped = true;
     tasks.forEach(PeriodicTask::stop);
-    try (var _ = switching.hold()) {
+    try (var _ = modeLock.acquire()) {
       service.stop();
     }
   }

@@ -1,23 +1,23 @@
 package io.backstay.catalog;
 
-import io.backstay.catalog.CatalogState.Protection;
-import io.backstay.catalog.CatalogState.Server;
+import io.backstay.catalog.CatalogState.ServerEntry;
+import io.backstay.catalog.CatalogState.VolumeEntry;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.FrameCodec;
-import io.backstay.wire.LongMessages;
 import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.MultipartMessages;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ final class CatalogRules {
    * The size limit for all records. The whole catalog must fit into one message, so this leaves
    * space for the reservations and for one frame of schedules.
    */
-  private static final int RECORDS_BYTES_MAX = LongMessages.BYTES_MAX / 4 * 3;
+  private static final int RECORDS_BYTES_MAX = MultipartMessages.BYTES_MAX / 4 * 3;
 
   /**
    * Higher epochs are rejected: no volume gets that far, and adopting the maximum would leave no
@@ -67,40 +67,44 @@ final class CatalogRules {
     return switch (command) {
       case Command.ReadCatalog _ -> unchanged(state, state.records());
       case Command.WriteServer write -> writeServer(state, write);
-      case Command.RemoveServer remove -> ServerRules.remove(state, remove, now);
-      case Command.RemoveHost remove -> ServerRules.removeHost(state, remove.host(), now);
-      case Command.WriteProtection write -> writeProtection(state, write, signer);
-      case Command.RemoveProtection remove -> removeProtection(state, remove);
+      case Command.RemoveServer remove -> ServerRemovalRules.remove(state, remove, now);
+      case Command.RemoveHost remove -> ServerRemovalRules.removeHost(state, remove.host(), now);
+      case Command.WriteVolumeRecord write -> writeVolume(state, write, signer);
+      case Command.RemoveVolumeRecord remove -> removeVolume(state, remove);
       case Command.AdoptVolume adopt -> adopt(state, adopt, now, signer);
-      case Command.ListSchedules _ -> unchanged(state, RunRegister.schedules(state));
-      case Command.ChangeNodes(Signed nodes) -> NodeRegister.change(state, nodes, signer);
-      case Command.Activate(ActiveHost active) -> NodeRegister.activate(state, active);
-      case Command.RecordRun(OpenRun run) -> RunRegister.record(state, run);
-      case Command.CancelRun(String workflowId) -> RunRegister.cancel(state, workflowId);
-      case Command.ForgetRun(String run) -> RunRegister.forget(state, run);
+      case Command.ListSchedules _ -> unchanged(state, OpenRunRegistry.schedules(state));
+      case Command.ChangeNodes(SignedContent nodes) ->
+          NodeRegistry.changeNodes(state, nodes, signer);
+      case Command.SetActiveHost(ActiveHost active) -> NodeRegistry.activateHost(state, active);
+      case Command.RecordRun(OpenRun run) -> OpenRunRegistry.record(state, run);
+      case Command.CancelRun(String workflowId) -> OpenRunRegistry.cancel(state, workflowId);
+      case Command.RemoveRun(String run) -> OpenRunRegistry.remove(state, run);
       case Command.ListOpenRuns _ -> unchanged(state, new Reply.OpenRuns(state.runs().open()));
       case Command.WriteSchedule write -> ScheduleRules.write(state, write);
       case Command.RemoveSchedule remove -> ScheduleRules.remove(state, remove);
-      case Command.Reserve reserve -> reserve(state, reserve, now);
-      case Command.Release release -> release(state, release, now);
+      case Command.ReserveVolume reserve -> reserve(state, reserve, now);
+      case Command.ReleaseReservation release -> release(state, release, now);
       case Command.EndRun end -> endRun(state, end, now);
-      case Command.LeaveCancel(String operation, String runId) ->
-          endRun(state, new Command.EndRun(EndedRuns.key(operation, runId)), now);
-      case Command.MayResume(String operation, String runId) ->
-          state.ended().containsKey(EndedRuns.key(operation, runId))
-              ? refused(state, Refusal.of(RefusalCode.CANCELLED, "the run was cancelled"))
+      case Command.QueueCancel(String operation, String runId) ->
+          endRun(state, new Command.EndRun(DestroyRules.cancellationKey(operation, runId)), now);
+      case Command.CheckResumeAllowed(String operation, String runId) ->
+          state.ended().containsKey(DestroyRules.cancellationKey(operation, runId))
+              ? refused(state, ErrorInfo.of(ErrorCode.CANCELLED, "the run was cancelled"))
               : unchanged(state, new Reply.Done());
-      case Command.DepositGrant deposit -> GrantRules.deposit(state, deposit, now);
+      case Command.StoreGrant deposit -> GrantRules.deposit(state, deposit, now);
       case Command.FindGrant find -> GrantRules.find(state, find);
-      case Command.PermitPaths permit -> GrantRules.permit(state, permit);
-      case Command.WithdrawPaths(String cluster) -> GrantRules.withdraw(state, cluster);
-      case Command.RecordPass(Signed pass) -> PassRules.record(state, pass, now, signer);
-      case Command.EndPass(Signed pass) -> PassRules.end(state, pass, now, signer);
-      case Command.RevokePasses(Optional<String> id) -> PassRules.revoke(state, id, now);
-      case Command.ListPasses _ -> unchanged(state, new Reply.Passes(state.passes().valid(now)));
-      case Command.MayDestroy asked ->
-          EndedRuns.refusal(state, asked, now)
-              .map(refusal -> refused(state, refusal))
+      case Command.PermitPaths permit -> GrantRules.permitPaths(state, permit);
+      case Command.RevokePaths(String cluster) -> GrantRules.withdraw(state, cluster);
+      case Command.RegisterToken(SignedContent token) ->
+          TokenRules.record(state, token, now, signer);
+      case Command.SignOut(SignedContent token) ->
+          TokenRules.revokeSigned(state, token, now, signer);
+      case Command.RevokeTokens(Optional<String> id) -> TokenRules.revoke(state, id, now);
+      case Command.ListTokens _ ->
+          unchanged(state, new Reply.Tokens(state.tokens().validTokens(now)));
+      case Command.CheckDestroyAllowed request ->
+          DestroyRules.checkMayDestroy(state, request, now)
+              .map(error -> refused(state, error))
               .orElseGet(() -> unchanged(state, new Reply.Done()));
     };
   }
@@ -110,8 +114,8 @@ final class CatalogRules {
   private static Decision writeServer(CatalogState state, Command.WriteServer write) {
     if (write.server() == null) return badInput(state, INCOMPLETE, "write a server", "no record");
     String name = write.server().name();
-    Optional<Server> stored = Optional.ofNullable(state.servers().get(name));
-    long version = stored.map(Server::version).orElse(0L);
+    Optional<ServerEntry> stored = Optional.ofNullable(state.servers().get(name));
+    long version = stored.map(ServerEntry::version).orElse(0L);
     boolean again =
         stored.filter(server -> server.record().equals(write.server())).isPresent()
             && version == write.expectedVersion() + 1;
@@ -125,37 +129,38 @@ final class CatalogRules {
         new Reply.Written(version + 1));
   }
 
-  private static Decision writeProtection(
-      CatalogState state, Command.WriteProtection write, RecordSigner signer) {
+  private static Decision writeVolume(
+      CatalogState state, Command.WriteVolumeRecord write, RecordSigner signer) {
     if (write.record() == null)
       return badInput(state, INCOMPLETE, "write a protection record", "no record");
-    Optional<Refusal> badName = badName("write a protection record", write.record().volume());
+    Optional<ErrorInfo> badName =
+        validateName("write a protection record", write.record().volume());
     if (badName.isPresent()) return refused(state, badName.get());
-    Optional<Protection> stored =
-        Optional.ofNullable(state.protections().get(write.record().volume()));
-    ProtectionRecord record = numbered(write, stored).in(state.history());
+    Optional<VolumeEntry> stored =
+        Optional.ofNullable(state.volumes().get(write.record().volume()));
+    VolumeRecord record = withAssignedVersion(write, stored).withHistory(state.history());
     if (!state.holds(record.volume(), write.epoch())) {
       return fenced(
           state, "write the record of " + record.volume(), record.volume(), write.epoch());
     }
     boolean again =
         stored
-            .map(Protection::record)
+            .map(VolumeEntry::record)
             .filter(known -> known.equals(record) || known.equals(write.record()))
             .isPresent();
     if (again) return unchanged(state, new Reply.SignedRecord(stored.get().signed()));
-    long version = stored.map(protection -> protection.record().version()).orElse(0L);
-    boolean isNext = isFirst(write) ? stored.isEmpty() : record.version() == version + 1;
+    long version = stored.map(volumeEntry -> volumeEntry.record().version()).orElse(0L);
+    boolean isNext = isFirstVersion(write) ? stored.isEmpty() : record.version() == version + 1;
     if (!isNext || record.version() > write.epoch()) {
       return versionConflict(
           state, "the record of " + record.volume(), version, write.record().version() - 1);
     }
     var signed = signer.sign(Cbor.write(record));
     return recordsChanged(
-        state, new CatalogChange.ProtectionWritten(signed), new Reply.SignedRecord(signed));
+        state, new CatalogChange.VolumeWritten(signed), new Reply.SignedRecord(signed));
   }
 
-  private static boolean isFirst(Command.WriteProtection write) {
+  private static boolean isFirstVersion(Command.WriteVolumeRecord write) {
     return write.record().version() == 1;
   }
 
@@ -165,11 +170,11 @@ final class CatalogRules {
    * so a cleared volume's record is never newer than the record of a later volume with the same
    * name (rule M3). The first version also identifies the volume permanently (rule R0).
    */
-  private static ProtectionRecord numbered(
-      Command.WriteProtection write, Optional<Protection> stored) {
-    if (isFirst(write))
-      return write.epoch() > 0 ? write.record().bornAs(write.epoch()) : write.record();
-    return write.record().withBirth(stored.flatMap(one -> one.record().born()));
+  private static VolumeRecord withAssignedVersion(
+      Command.WriteVolumeRecord write, Optional<VolumeEntry> stored) {
+    if (isFirstVersion(write))
+      return write.epoch() > 0 ? write.record().asNewVolume(write.epoch()) : write.record();
+    return write.record().withCreatedVersion(stored.flatMap(one -> one.record().createdVersion()));
   }
 
   /**
@@ -180,12 +185,12 @@ final class CatalogRules {
       CatalogState state, Command.AdoptVolume adopt, Instant now, RecordSigner signer) {
     if (adopt.record() == null) return badInput(state, INCOMPLETE, "adopt a volume", "no record");
     String volume = adopt.record().volume();
-    Protection stored = state.protections().get(volume);
+    VolumeEntry stored = state.volumes().get(volume);
     if (stored != null || !state.holders(volume).isEmpty())
       return refused(
           state,
-          Refusal.of(
-                  RefusalCode.ALREADY_EXISTS,
+          ErrorInfo.of(
+                  ErrorCode.ALREADY_EXISTS,
                   "the catalog already has a volume named '%s'".formatted(volume))
               .attempted("adopt " + volume)
               .next("to see the existing volume: backstay volume show %s".formatted(volume)));
@@ -194,47 +199,51 @@ final class CatalogRules {
       return badInput(state, "the epoch is implausibly high", "adopt " + volume, "epoch " + seen);
     long number = Math.max(state.lastEpoch(volume), seen) + 1;
     String run = "adopt/%s/%d".formatted(volume, number);
-    var signed = signer.sign(Cbor.write(adopt.record().withVersion(number).in(state.history())));
+    var signed =
+        signer.sign(Cbor.write(adopt.record().withVersion(number).withHistory(state.history())));
     return recordsChanged(
         state,
         List.of(
-            new CatalogChange.Reserved(
+            new CatalogChange.VolumeReserved(
                 new Reservation(volume, OperationKind.ADD_VOLUME, run, run, run, number, now)),
-            new CatalogChange.ProtectionWritten(signed),
-            new CatalogChange.Released(volume, number)),
+            new CatalogChange.VolumeWritten(signed),
+            new CatalogChange.ReservationReleased(volume, number)),
         new Reply.SignedRecord(signed));
   }
 
-  private static Decision removeProtection(CatalogState state, Command.RemoveProtection remove) {
+  private static Decision removeVolume(CatalogState state, Command.RemoveVolumeRecord remove) {
     String volume = remove.volume();
-    Optional<Refusal> badName = badName("remove a protection record", volume);
+    Optional<ErrorInfo> badName = validateName("remove a protection record", volume);
     if (badName.isPresent()) return refused(state, badName.get());
     if (!state.holds(volume, remove.epoch())) {
       return fenced(state, "remove the record of " + volume, volume, remove.epoch());
     }
-    if (!state.protections().containsKey(volume)) return unchanged(state, new Reply.Done());
-    return changed(state, List.of(new CatalogChange.ProtectionRemoved(volume)), new Reply.Done());
+    if (!state.volumes().containsKey(volume)) return unchanged(state, new Reply.Done());
+    return changed(state, List.of(new CatalogChange.VolumeRemoved(volume)), new Reply.Done());
   }
 
   // ---- reservations
 
-  private static Decision reserve(CatalogState state, Command.Reserve wanted, Instant now) {
-    Optional<Refusal> refusal = refusalOf(state, wanted);
+  private static Decision reserve(CatalogState state, Command.ReserveVolume wanted, Instant now) {
+    Optional<ErrorInfo> refusal = errorOf(state, wanted);
     if (refusal.isPresent()) return refused(state, refusal.get());
     if (state.ended().containsKey(wanted.originalRunId()))
-      return refused(state, EndedRuns.isOver(state, attempted(wanted), wanted.originalRunId()));
-    if (wanted.operation().destroys() && EndedRuns.areFull(state, now))
-      return refused(state, full("ended runs", "wait until some of these entries expire"));
+      return refused(
+          state,
+          DestroyRules.runEndedError(state, describeAttempt(wanted), wanted.originalRunId()));
+    if (wanted.operation().isDestructive() && DestroyRules.isFull(state, now))
+      return refused(state, fullError("ended runs", "wait until some of these entries expire"));
 
     List<Reservation> holders = state.holders(wanted.volume());
-    Optional<Reservation> own = holders.stream().filter(held -> sameRun(held, wanted)).findFirst();
+    Optional<Reservation> own =
+        holders.stream().filter(held -> isSameRun(held, wanted)).findFirst();
     if (own.isPresent()) return unchanged(state, new Reply.Reserved(own.get()));
 
     List<CatalogChange> changes = new ArrayList<>();
     for (Reservation holder : holders) {
       if (wanted.supersedes().equals(Optional.of(holder.epoch()))) {
-        changes.addAll(EndedRuns.end(holder, now));
-      } else if (!Exclusion.mayRunBeside(wanted.operation(), holder.operation())) {
+        changes.addAll(DestroyRules.endReservation(holder, now));
+      } else if (!ConcurrencyRules.canRunConcurrently(wanted.operation(), holder.operation())) {
         return alreadyRunning(state, wanted, holder);
       }
     }
@@ -247,32 +256,32 @@ final class CatalogRules {
             wanted.inputHash(),
             state.lastEpoch(wanted.volume()) + 1,
             now);
-    changes.add(new CatalogChange.Reserved(given));
+    changes.add(new CatalogChange.VolumeReserved(given));
     Decision decision = changed(state, changes, new Reply.Reserved(given));
-    return decision.next().sizes().total() > LongMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX
-        ? refused(state, full("reservations", "wait for other runs to finish"))
+    return decision.next().sizes().total() > MultipartMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX
+        ? refused(state, fullError("reservations", "wait for other runs to finish"))
         : decision;
   }
 
-  private static String attempted(Command.Reserve wanted) {
+  private static String describeAttempt(Command.ReserveVolume wanted) {
     return "reserve volume " + wanted.volume();
   }
 
-  private static boolean sameRun(Reservation held, Command.Reserve wanted) {
+  private static boolean isSameRun(Reservation held, Command.ReserveVolume wanted) {
     return held.workflowId().equals(wanted.workflowId())
         && held.originalRunId().equals(wanted.originalRunId())
         && held.operation() == wanted.operation();
   }
 
   /** Refuses an invalid request, regardless of other reservations. */
-  private static Optional<Refusal> refusalOf(CatalogState state, Command.Reserve wanted) {
+  private static Optional<ErrorInfo> errorOf(CatalogState state, Command.ReserveVolume wanted) {
     String volume = wanted.volume();
-    String attempted = attempted(wanted);
-    Optional<Refusal> badName = badName(attempted, volume);
+    String attempted = describeAttempt(wanted);
+    Optional<ErrorInfo> badName = validateName(attempted, volume);
     if (badName.isPresent()) return badName;
-    if (wanted.operation() == null || !Exclusion.reserves(wanted.operation())) {
+    if (wanted.operation() == null || !ConcurrencyRules.needsReservation(wanted.operation())) {
       return Optional.of(
-          Refusal.of(RefusalCode.BAD_INPUT, "this operation does not reserve a volume")
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "this operation does not reserve a volume")
               .attempted(attempted)
               .found("operation " + wanted.operation())
               .next("use a hold on the archive instead"));
@@ -281,8 +290,8 @@ final class CatalogRules {
         Arrays.asList(wanted.workflowId(), wanted.originalRunId(), wanted.inputHash())) {
       if (text != null && !text.isEmpty() && text.length() <= TEXT_MAX) continue;
       return Optional.of(
-          Refusal.of(
-                  RefusalCode.BAD_INPUT,
+          ErrorInfo.of(
+                  ErrorCode.BAD_INPUT,
                   "the workflow id, run id and input hash must each be 1 to %d characters long"
                       .formatted(TEXT_MAX))
               .attempted(attempted)
@@ -290,12 +299,12 @@ final class CatalogRules {
     }
     if (!isKnown(state, volume, wanted.operation())) {
       return Optional.of(
-          Refusal.of(RefusalCode.UNKNOWN_VOLUME, "there is no volume " + volume)
+          ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "there is no volume " + volume)
               .attempted(attempted)
               .next("to list the volumes: backstay volume list"));
     }
     if (!state.epochs().containsKey(volume) && state.epochs().size() >= EPOCHS_MAX) {
-      return Optional.of(full("volume names", "reuse an earlier volume name"));
+      return Optional.of(fullError("volume names", "reuse an earlier volume name"));
     }
     return Optional.empty();
   }
@@ -307,18 +316,19 @@ final class CatalogRules {
       // Allowed even if the record is gone, because a server may have been offline when the volume
       // was cleared. A catalog that lost its files knows no earlier epochs.
       case CLEAR_VOLUME ->
-          state.protections().containsKey(volume) || state.epochs().containsKey(volume);
-      default -> state.protections().containsKey(volume);
+          state.volumes().containsKey(volume) || state.epochs().containsKey(volume);
+      default -> state.volumes().containsKey(volume);
     };
   }
 
   private static Decision alreadyRunning(
-      CatalogState state, Command.Reserve wanted, Reservation holder) {
-    Refusal refusal =
-        Refusal.of(
-                RefusalCode.ALREADY_RUNNING,
-                "%s of %s is running".formatted(holder.operation().word(), holder.volume()))
-            .attempted("reserve %s for %s".formatted(wanted.volume(), wanted.operation().word()))
+      CatalogState state, Command.ReserveVolume wanted, Reservation holder) {
+    ErrorInfo error =
+        ErrorInfo.of(
+                ErrorCode.ALREADY_RUNNING,
+                "%s of %s is running".formatted(holder.operation().externalName(), holder.volume()))
+            .attempted(
+                "reserve %s for %s".formatted(wanted.volume(), wanted.operation().externalName()))
             .found(
                 "held by %s (run %s, epoch %d) since %s"
                     .formatted(
@@ -327,16 +337,17 @@ final class CatalogRules {
                         holder.epoch(),
                         holder.since()))
             .next("to wait for that run: backstay run wait " + holder.workflowId());
-    return unchanged(state, new Reply.Refused(refusal, Optional.of(holder)));
+    return unchanged(state, new Reply.Refused(error, Optional.of(holder)));
   }
 
-  private static Decision release(CatalogState state, Command.Release release, Instant now) {
-    Optional<Refusal> badName = badName("release a volume", release.volume());
+  private static Decision release(
+      CatalogState state, Command.ReleaseReservation release, Instant now) {
+    Optional<ErrorInfo> badName = validateName("release a volume", release.volume());
     if (badName.isPresent()) return refused(state, badName.get());
     List<CatalogChange> changes =
         state.holders(release.volume()).stream()
             .filter(held -> held.epoch() == release.epoch())
-            .flatMap(held -> EndedRuns.end(held, now).stream())
+            .flatMap(held -> DestroyRules.endReservation(held, now).stream())
             .toList();
     return changes.isEmpty()
         ? unchanged(state, new Reply.Done())
@@ -350,8 +361,8 @@ final class CatalogRules {
     if (run == null || run.isEmpty() || run.length() > TEXT_MAX)
       return badInput(state, INCOMPLETE, "end a run", "run id " + run);
     if (state.ended().containsKey(run)) return unchanged(state, new Reply.Done());
-    return EndedRuns.areFull(state, now)
-        ? refused(state, full("ended runs", "wait until some of these entries expire"))
+    return DestroyRules.isFull(state, now)
+        ? refused(state, fullError("ended runs", "wait until some of these entries expire"))
         : changed(state, List.of(new CatalogChange.RunEnded(run, now)), new Reply.Done());
   }
 
@@ -361,8 +372,8 @@ final class CatalogRules {
     return new Decision(List.of(), state, reply);
   }
 
-  static Decision refused(CatalogState state, Refusal refusal) {
-    return unchanged(state, new Reply.Refused(refusal));
+  static Decision refused(CatalogState state, ErrorInfo error) {
+    return unchanged(state, new Reply.Refused(error));
   }
 
   static Decision changed(CatalogState state, List<CatalogChange> changes, Reply reply) {
@@ -389,34 +400,35 @@ final class CatalogRules {
           recordBytes + " bytes");
     }
     Decision decision = changed(state, changes, reply);
-    if (decision.next().protections().size() > CatalogView.VOLUMES_MAX)
+    if (decision.next().volumes().size() > CatalogView.VOLUMES_MAX)
       return refused(
           state,
-          full(
+          fullError(
               "volumes",
               "a group can have at most %d volumes; delete some volumes, or create another group"
                   .formatted(CatalogView.VOLUMES_MAX)));
     return decision.next().sizes().recordBytes() > RECORDS_BYTES_MAX
-        ? refused(state, full("records", "remove servers or volumes that are no longer needed"))
+        ? refused(
+            state, fullError("records", "remove servers or volumes that are no longer needed"))
         : decision;
   }
 
-  static Refusal full(String ofWhat, String next) {
-    return Refusal.of(RefusalCode.NO_SPACE, "the catalog cannot hold more " + ofWhat).next(next);
+  static ErrorInfo fullError(String ofWhat, String next) {
+    return ErrorInfo.of(ErrorCode.NO_SPACE, "the catalog cannot hold more " + ofWhat).next(next);
   }
 
   private static Decision fenced(CatalogState state, String attempted, String volume, long epoch) {
-    return refused(state, isFenced(state, attempted, volume, epoch));
+    return refused(state, fencedError(state, attempted, volume, epoch));
   }
 
-  static Refusal isFenced(CatalogState state, String attempted, String volume, long epoch) {
+  static ErrorInfo fencedError(CatalogState state, String attempted, String volume, long epoch) {
     String holders =
         state.holders(volume).stream()
             .map(held -> "epoch %d of %s".formatted(held.epoch(), held.workflowId()))
             .reduce((one, other) -> one + ", " + other)
             .orElse("no reservation, last epoch " + state.lastEpoch(volume));
-    return Refusal.of(
-            RefusalCode.FENCED,
+    return ErrorInfo.of(
+            ErrorCode.FENCED,
             "epoch %d does not hold the reservation for %s".formatted(epoch, volume))
         .attempted(attempted)
         .found(holders)
@@ -426,23 +438,23 @@ final class CatalogRules {
   static Decision versionConflict(CatalogState state, String what, long stored, long expected) {
     return refused(
         state,
-        Refusal.of(RefusalCode.VERSION_CONFLICT, what + " was changed meanwhile")
+        ErrorInfo.of(ErrorCode.VERSION_CONFLICT, what + " was changed meanwhile")
             .attempted("update %s from version %d".formatted(what, expected))
             .found(stored == 0 ? "it does not exist" : "version " + stored)
             .next("check the current state of the catalog, then retry if needed"));
   }
 
-  private static Optional<Refusal> badName(String attempted, String volume) {
+  private static Optional<ErrorInfo> validateName(String attempted, String volume) {
     try {
-      Names.requireNew("volume", volume);
+      Names.requireValidNew("volume", volume);
       return Optional.empty();
     } catch (IllegalArgumentException e) {
-      return Optional.of(Refusal.of(RefusalCode.BAD_INPUT, e.getMessage()).attempted(attempted));
+      return Optional.of(ErrorInfo.of(ErrorCode.BAD_INPUT, e.getMessage()).attempted(attempted));
     }
   }
 
   static Decision badInput(CatalogState state, String message, String attempted, String found) {
     return refused(
-        state, Refusal.of(RefusalCode.BAD_INPUT, message).attempted(attempted).found(found));
+        state, ErrorInfo.of(ErrorCode.BAD_INPUT, message).attempted(attempted).found(found));
   }
 }

@@ -1,16 +1,16 @@
 package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.authority.Authority;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Grant;
-import io.backstay.model.History;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.Reservation;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Membership;
@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  *
  * @param revision number of changes in this history and its ancestors
  * @param history current history of the group (rule J1)
- * @param protections by volume
+ * @param volumes by volume
  * @param reservations of all volumes, in the order they were issued
  * @param epochs the last issued epoch, by volume; kept when the volume's record is removed, so that
  *     a command from an old reservation never looks current (rule K2)
@@ -45,21 +45,21 @@ import java.util.stream.Stream;
  */
 record CatalogState(
     long revision,
-    History history,
+    GroupHistory history,
     String group,
-    SortedMap<String, Server> servers,
-    SortedMap<String, Protection> protections,
+    SortedMap<String, ServerEntry> servers,
+    SortedMap<String, VolumeEntry> volumes,
     List<Reservation> reservations,
     SortedMap<String, Long> epochs,
     SortedMap<String, Instant> ended,
-    SortedMap<String, List<Signed>> paths,
-    SortedMap<String, Granted> grants,
-    Loss loss,
+    SortedMap<String, List<SignedContent>> paths,
+    SortedMap<String, GrantEntry> grants,
+    LostChanges loss,
     SortedMap<String, ScheduleRecord> schedules,
-    PassRegister passes,
-    NodeRegister nodes,
-    RunRegister runs,
-    Sizes sizes) {
+    TokenRegistry tokens,
+    NodeRegistry nodes,
+    OpenRunRegistry runs,
+    SizeEstimate sizes) {
   /**
    * Describes the changes that were lost because the catalog was started from an older copy.
    *
@@ -67,18 +67,18 @@ record CatalogState(
    * @param found when the catalog was started; earlier permissions to destroy data are no longer
    *     valid
    */
-  record Loss(long epochs, Instant found) {
-    static final Loss NONE = new Loss(0, Instant.EPOCH);
+  record LostChanges(long epochs, Instant found) {
+    static final LostChanges NONE = new LostChanges(0, Instant.EPOCH);
   }
 
   /**
    * How long an ended run is remembered. By then, the run has no valid grant or reservation, so no
    * server accepts its destructive steps. Set to twice the grant lifetime to allow for clock skew.
    */
-  static final Duration ENDED_KEPT = Grant.VALID_FOR.multipliedBy(2);
+  static final Duration ENDED_RETENTION = Grant.VALID_FOR.multipliedBy(2);
 
   /** At least this many ended runs are kept regardless of age, in case the clock is ahead. */
-  static final int ENDED_KEPT_MIN = 1000;
+  static final int ENDED_RETAINED_MIN = 1000;
 
   /**
    * An upper bound for the size of the catalog in a message. It is updated with each change, so
@@ -86,8 +86,8 @@ record CatalogState(
    *
    * @param recordBytes size of the server and protection records
    */
-  record Sizes(long recordBytes, long reservationBytes) {
-    private static final Sizes NONE = new Sizes(0, 0);
+  record SizeEstimate(long recordBytes, long reservationBytes) {
+    private static final SizeEstimate NONE = new SizeEstimate(0, 0);
 
     private static final int REPLY_BYTES = 512;
 
@@ -98,25 +98,25 @@ record CatalogState(
       return REPLY_BYTES + recordBytes + reservationBytes;
     }
 
-    private Sizes records(long before, long after) {
-      return new Sizes(recordBytes - before + after, reservationBytes);
+    private SizeEstimate adjustRecords(long before, long after) {
+      return new SizeEstimate(recordBytes - before + after, reservationBytes);
     }
 
-    private Sizes reservations(long before, long after) {
-      return new Sizes(recordBytes, reservationBytes - before + after);
+    private SizeEstimate adjustReservations(long before, long after) {
+      return new SizeEstimate(recordBytes, reservationBytes - before + after);
     }
 
-    private static long of(Server server) {
+    private static long of(ServerEntry server) {
       return server == null
           ? 0
           : Cbor.write(server.record()).length + server.record().name().length() + VERSION_BYTES;
     }
 
-    private static long of(Protection protection) {
-      return protection == null ? 0 : Cbor.write(protection.signed()).length;
+    private static long of(VolumeEntry volumeEntry) {
+      return volumeEntry == null ? 0 : Cbor.write(volumeEntry.signed()).length;
     }
 
-    private static long ofSigned(List<Signed> permissions) {
+    private static long ofSigned(List<SignedContent> permissions) {
       return permissions.stream().mapToLong(one -> Cbor.write(one).length).sum();
     }
 
@@ -128,43 +128,43 @@ record CatalogState(
   /**
    * @param version starts at 1 and increases by one each time this server's record is written
    */
-  record Server(ServerRecord record, long version) {}
+  record ServerEntry(ServerRecord record, long version) {}
 
   /**
    * @param signed the signed bytes, which are passed to servers unchanged
    */
-  record Protection(ProtectionRecord record, Signed signed) {
-    static Protection of(Signed signed) throws MalformedFrameException {
-      return new Protection(Cbor.volume(signed), signed);
+  record VolumeEntry(VolumeRecord record, SignedContent signed) {
+    static VolumeEntry of(SignedContent signed) throws MalformedFrameException {
+      return new VolumeEntry(Cbor.decodeVolumeRecord(signed), signed);
     }
   }
 
   /**
    * @param signed signed by the operator; the server that uses the grant verifies the signature
    */
-  record Granted(Grant grant, Signed signed) {
-    static Granted of(Signed signed) throws MalformedFrameException {
-      return new Granted(Cbor.read(signed.content().toArray(), Grant.class), signed);
+  record GrantEntry(Grant grant, SignedContent signed) {
+    static GrantEntry of(SignedContent signed) throws MalformedFrameException {
+      return new GrantEntry(Cbor.read(signed.content().toArray(), Grant.class), signed);
     }
   }
 
   /** The body of a snapshot's entry: the state in CBOR. The entry's header holds the revision. */
   record Snapshot(
-      History history,
+      GroupHistory history,
       String group,
-      List<Server> servers,
-      List<Signed> protections,
+      List<ServerEntry> servers,
+      List<SignedContent> volumes,
       List<Reservation> reservations,
       Map<String, Long> epochs,
       Map<String, Instant> ended,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> grants,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Loss> loss,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SignedContent> paths,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SignedContent> grants,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<LostChanges> loss,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PassRegister> passes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> nodes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<TokenRegistry> tokens,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> nodes,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RunRegister> runs) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<OpenRunRegistry> runs) {
     public Snapshot {
       Objects.requireNonNull(ended, "ended");
       paths = paths == null ? List.of() : paths;
@@ -176,7 +176,7 @@ record CatalogState(
   CatalogState {
     Objects.requireNonNull(history, "history");
     servers = Collections.unmodifiableSortedMap(new TreeMap<>(servers));
-    protections = Collections.unmodifiableSortedMap(new TreeMap<>(protections));
+    volumes = Collections.unmodifiableSortedMap(new TreeMap<>(volumes));
     reservations = List.copyOf(reservations);
     epochs = Collections.unmodifiableSortedMap(new TreeMap<>(epochs));
     ended = Collections.unmodifiableSortedMap(new TreeMap<>(ended));
@@ -185,7 +185,7 @@ record CatalogState(
     schedules = Collections.unmodifiableSortedMap(new TreeMap<>(schedules));
   }
 
-  static CatalogState empty(String group, History history) {
+  static CatalogState empty(String group, GroupHistory history) {
     return new CatalogState(
         0,
         history,
@@ -197,12 +197,12 @@ record CatalogState(
         new TreeMap<>(),
         new TreeMap<>(),
         new TreeMap<>(),
-        Loss.NONE,
+        LostChanges.NONE,
         new TreeMap<>(),
-        PassRegister.EMPTY,
-        NodeRegister.EMPTY,
-        RunRegister.EMPTY,
-        Sizes.NONE);
+        TokenRegistry.EMPTY,
+        NodeRegistry.EMPTY,
+        OpenRunRegistry.EMPTY,
+        SizeEstimate.NONE);
   }
 
   /** The last epoch issued for the volume; 0 if there was none. */
@@ -211,13 +211,13 @@ record CatalogState(
   }
 
   /** Identifies this state among all others (rule J3). */
-  CatalogMark mark() {
-    return new CatalogMark(history, revision);
+  CatalogVersion mark() {
+    return new CatalogVersion(history, revision);
   }
 
   Membership membership() {
     return new Membership(
-        servers.values().stream().map(Server::record).toList(), nodes.list(), nodes.active());
+        servers.values().stream().map(ServerEntry::record).toList(), nodes.list(), nodes.active());
   }
 
   List<Reservation> holders(String volume) {
@@ -232,56 +232,56 @@ record CatalogState(
    * @throws MalformedFrameException if the change contains an unreadable record
    */
   CatalogState apply(CatalogChange change) throws MalformedFrameException {
-    SortedMap<String, Server> newServers = new TreeMap<>(servers);
-    SortedMap<String, Protection> newProtections = new TreeMap<>(protections);
+    SortedMap<String, ServerEntry> newServers = new TreeMap<>(servers);
+    SortedMap<String, VolumeEntry> newVolumes = new TreeMap<>(volumes);
     List<Reservation> newReservations = new ArrayList<>(reservations);
     SortedMap<String, Long> newEpochs = new TreeMap<>(epochs);
     SortedMap<String, Instant> newEnded = new TreeMap<>(ended);
-    Sizes newSizes =
+    SizeEstimate newSizes =
         switch (change) {
           case CatalogChange.ServerWritten(ServerRecord server, long version) -> {
-            Server after = new Server(server, version);
-            Server before = newServers.put(server.name(), after);
-            yield sizes.records(Sizes.of(before), Sizes.of(after));
+            ServerEntry after = new ServerEntry(server, version);
+            ServerEntry before = newServers.put(server.name(), after);
+            yield sizes.adjustRecords(SizeEstimate.of(before), SizeEstimate.of(after));
           }
           case CatalogChange.ServerRemoved(String name) ->
-              sizes.records(Sizes.of(newServers.remove(name)), 0);
-          case CatalogChange.ProtectionWritten(Signed signed) -> {
-            Protection after = Protection.of(signed);
-            Protection before = newProtections.put(after.record().volume(), after);
-            yield sizes.records(Sizes.of(before), Sizes.of(after));
+              sizes.adjustRecords(SizeEstimate.of(newServers.remove(name)), 0);
+          case CatalogChange.VolumeWritten(SignedContent signed) -> {
+            VolumeEntry after = VolumeEntry.of(signed);
+            VolumeEntry before = newVolumes.put(after.record().volume(), after);
+            yield sizes.adjustRecords(SizeEstimate.of(before), SizeEstimate.of(after));
           }
-          case CatalogChange.ProtectionRemoved(String volume) ->
-              sizes.records(
-                  Sizes.of(newProtections.remove(volume))
-                      + Sizes.ofSigned(paths.getOrDefault(volume, List.of())),
+          case CatalogChange.VolumeRemoved(String volume) ->
+              sizes.adjustRecords(
+                  SizeEstimate.of(newVolumes.remove(volume))
+                      + SizeEstimate.ofSigned(paths.getOrDefault(volume, List.of())),
                   0);
-          case CatalogChange.PathsPermitted(Signed permission) ->
-              sizes.records(0, Sizes.ofSigned(List.of(permission)));
-          case CatalogChange.Reserved(Reservation reservation) -> {
+          case CatalogChange.PathsPermitted(SignedContent permission) ->
+              sizes.adjustRecords(0, SizeEstimate.ofSigned(List.of(permission)));
+          case CatalogChange.VolumeReserved(Reservation reservation) -> {
             newReservations.add(reservation);
             newEpochs.put(reservation.volume(), reservation.epoch());
-            yield sizes.reservations(0, Sizes.of(List.of(reservation)));
+            yield sizes.adjustReservations(0, SizeEstimate.of(List.of(reservation)));
           }
-          case CatalogChange.Released(String volume, long epoch) -> {
+          case CatalogChange.ReservationReleased(String volume, long epoch) -> {
             List<Reservation> released =
                 holders(volume).stream().filter(held -> held.epoch() == epoch).toList();
             newReservations.removeAll(released);
-            yield sizes.reservations(Sizes.of(released), 0);
+            yield sizes.adjustReservations(SizeEstimate.of(released), 0);
           }
           case CatalogChange.RunEnded(String originalRunId, Instant at) -> {
             newEnded.put(originalRunId, at);
-            forgetOld(newEnded, at);
+            pruneEndedRuns(newEnded, at);
             yield sizes;
           }
           case CatalogChange.GrantDeposited _,
               CatalogChange.ScheduleWritten _,
               CatalogChange.ScheduleRemoved _,
               CatalogChange.NodesChanged _,
-              CatalogChange.Activated _,
+              CatalogChange.HostActivated _,
               CatalogChange.RunRecorded _,
-              CatalogChange.RunForgotten _,
-              CatalogChange.OfPasses _ ->
+              CatalogChange.RunRemoved _,
+              CatalogChange.TokenChange _ ->
               sizes;
         };
     return new CatalogState(
@@ -289,7 +289,7 @@ record CatalogState(
         history,
         group,
         newServers,
-        newProtections,
+        newVolumes,
         newReservations,
         newEpochs,
         newEnded,
@@ -297,35 +297,38 @@ record CatalogState(
         grantsAfter(change),
         loss,
         schedulesAfter(change),
-        change instanceof CatalogChange.OfPasses ofPasses ? passes.apply(ofPasses) : passes,
+        change instanceof CatalogChange.TokenChange tokenChange
+            ? tokens.apply(tokenChange)
+            : tokens,
         nodes.apply(change),
         runs.apply(change, schedules.keySet()),
         newSizes);
   }
 
-  private SortedMap<String, List<Signed>> pathsAfter(CatalogChange change)
+  private SortedMap<String, List<SignedContent>> pathsAfter(CatalogChange change)
       throws MalformedFrameException {
-    SortedMap<String, List<Signed>> after = new TreeMap<>(paths);
-    if (change instanceof CatalogChange.ProtectionRemoved(String volume)) after.remove(volume);
-    if (change instanceof CatalogChange.PathsPermitted(Signed permission)) add(after, permission);
+    SortedMap<String, List<SignedContent>> after = new TreeMap<>(paths);
+    if (change instanceof CatalogChange.VolumeRemoved(String volume)) after.remove(volume);
+    if (change instanceof CatalogChange.PathsPermitted(SignedContent permission))
+      add(after, permission);
     return after;
   }
 
-  private static void add(SortedMap<String, List<Signed>> paths, Signed permission)
+  private static void add(SortedMap<String, List<SignedContent>> paths, SignedContent permission)
       throws MalformedFrameException {
-    List<Signed> one = List.of(permission);
+    List<SignedContent> one = List.of(permission);
     paths.merge(
-        Authority.unverifiedPaths(permission).volume(),
+        SignatureVerifier.decodePathsUnverified(permission).volume(),
         one,
         (before, next) -> Stream.concat(before.stream(), next.stream()).toList());
   }
 
-  private SortedMap<String, Granted> grantsAfter(CatalogChange change)
+  private SortedMap<String, GrantEntry> grantsAfter(CatalogChange change)
       throws MalformedFrameException {
-    SortedMap<String, Granted> after = new TreeMap<>(grants);
+    SortedMap<String, GrantEntry> after = new TreeMap<>(grants);
     if (change instanceof CatalogChange.RunEnded(String run, Instant _)) after.remove(run);
-    if (change instanceof CatalogChange.GrantDeposited(Signed signed, Instant at)) {
-      Granted next = Granted.of(signed);
+    if (change instanceof CatalogChange.GrantDeposited(SignedContent signed, Instant at)) {
+      GrantEntry next = GrantEntry.of(signed);
       after.values().removeIf(one -> one.grant().expiry().isBefore(at));
       after.put(next.grant().run(), next);
     }
@@ -340,8 +343,8 @@ record CatalogState(
     return after;
   }
 
-  private static void forgetOld(SortedMap<String, Instant> ended, Instant now) {
-    int surplus = ended.size() - ENDED_KEPT_MIN;
+  private static void pruneEndedRuns(SortedMap<String, Instant> ended, Instant now) {
+    int surplus = ended.size() - ENDED_RETAINED_MIN;
     if (surplus <= 0) return;
     ended.entrySet().stream()
         .filter(one -> isForgotten(one.getValue(), now))
@@ -353,7 +356,7 @@ record CatalogState(
   }
 
   static boolean isForgotten(Instant ended, Instant now) {
-    return ended.plus(ENDED_KEPT).isBefore(now);
+    return ended.plus(ENDED_RETENTION).isBefore(now);
   }
 
   CatalogState apply(List<CatalogChange> changes) throws MalformedFrameException {
@@ -366,18 +369,18 @@ record CatalogState(
     return new Reply.CatalogRecords(
             mark(),
             group,
-            servers.values().stream().map(Server::record).toList(),
+            servers.values().stream().map(ServerEntry::record).toList(),
             servers.values().stream()
-                .collect(Collectors.toMap(server -> server.record().name(), Server::version)),
-            protections.values().stream().map(Protection::signed).toList(),
+                .collect(Collectors.toMap(server -> server.record().name(), ServerEntry::version)),
+            volumes.values().stream().map(VolumeEntry::signed).toList(),
             reservations,
             List.copyOf(schedules.values()),
             allPaths(),
-            passes.revocations())
+            tokens.revocations())
         .withNodes(nodes.signed(), nodes.active());
   }
 
-  private List<Signed> allPaths() {
+  private List<SignedContent> allPaths() {
     return paths.values().stream().flatMap(List::stream).toList();
   }
 
@@ -386,57 +389,57 @@ record CatalogState(
         history,
         group,
         List.copyOf(servers.values()),
-        protections.values().stream().map(Protection::signed).toList(),
+        volumes.values().stream().map(VolumeEntry::signed).toList(),
         reservations,
         epochs,
         ended,
         allPaths(),
-        grants.values().stream().map(Granted::signed).toList(),
-        Optional.of(loss).filter(some -> !some.equals(Loss.NONE)),
+        grants.values().stream().map(GrantEntry::signed).toList(),
+        Optional.of(loss).filter(some -> !some.equals(LostChanges.NONE)),
         List.copyOf(schedules.values()),
-        Optional.of(passes).filter(some -> !some.equals(PassRegister.EMPTY)),
+        Optional.of(tokens).filter(some -> !some.equals(TokenRegistry.EMPTY)),
         nodes.signed(),
         nodes.active(),
-        Optional.of(runs).filter(some -> !some.equals(RunRegister.EMPTY)));
+        Optional.of(runs).filter(some -> !some.equals(OpenRunRegistry.EMPTY)));
   }
 
   static CatalogState of(Snapshot snapshot, long revision) throws MalformedFrameException {
-    SortedMap<String, Server> servers = new TreeMap<>();
-    for (Server server : snapshot.servers()) servers.put(server.record().name(), server);
-    SortedMap<String, Protection> protections = new TreeMap<>();
-    for (Signed signed : snapshot.protections()) {
-      Protection protection = Protection.of(signed);
-      protections.put(protection.record().volume(), protection);
+    SortedMap<String, ServerEntry> servers = new TreeMap<>();
+    for (ServerEntry server : snapshot.servers()) servers.put(server.record().name(), server);
+    SortedMap<String, VolumeEntry> volumes = new TreeMap<>();
+    for (SignedContent signed : snapshot.volumes()) {
+      VolumeEntry volumeEntry = VolumeEntry.of(signed);
+      volumes.put(volumeEntry.record().volume(), volumeEntry);
     }
     SortedMap<String, ScheduleRecord> schedules = new TreeMap<>();
     for (ScheduleRecord one : snapshot.schedules()) schedules.put(one.name(), one);
-    SortedMap<String, List<Signed>> paths = new TreeMap<>();
-    for (Signed permission : snapshot.paths()) add(paths, permission);
-    SortedMap<String, Granted> grants = new TreeMap<>();
-    for (Signed signed : snapshot.grants()) {
-      Granted granted = Granted.of(signed);
+    SortedMap<String, List<SignedContent>> paths = new TreeMap<>();
+    for (SignedContent permission : snapshot.paths()) add(paths, permission);
+    SortedMap<String, GrantEntry> grants = new TreeMap<>();
+    for (SignedContent signed : snapshot.grants()) {
+      GrantEntry granted = GrantEntry.of(signed);
       grants.put(granted.grant().run(), granted);
     }
     long recordBytes =
-        servers.values().stream().mapToLong(Sizes::of).sum()
-            + protections.values().stream().mapToLong(Sizes::of).sum()
-            + Sizes.ofSigned(snapshot.paths());
+        servers.values().stream().mapToLong(SizeEstimate::of).sum()
+            + volumes.values().stream().mapToLong(SizeEstimate::of).sum()
+            + SizeEstimate.ofSigned(snapshot.paths());
     return new CatalogState(
         revision,
         snapshot.history(),
         snapshot.group(),
         servers,
-        protections,
+        volumes,
         snapshot.reservations(),
         new TreeMap<>(snapshot.epochs()),
         new TreeMap<>(snapshot.ended()),
         paths,
         grants,
-        snapshot.loss().orElse(Loss.NONE),
+        snapshot.loss().orElse(LostChanges.NONE),
         schedules,
-        snapshot.passes().orElse(PassRegister.EMPTY),
-        NodeRegister.of(snapshot.nodes(), snapshot.active()),
-        snapshot.runs().orElse(RunRegister.EMPTY),
-        new Sizes(recordBytes, Sizes.of(snapshot.reservations())));
+        snapshot.tokens().orElse(TokenRegistry.EMPTY),
+        NodeRegistry.of(snapshot.nodes(), snapshot.active()),
+        snapshot.runs().orElse(OpenRunRegistry.EMPTY),
+        new SizeEstimate(recordBytes, SizeEstimate.of(snapshot.reservations())));
   }
 }

@@ -14,11 +14,11 @@ interface CatalogStore {
    *
    * @throws IOException if the changes could not be made durable; they may still take effect
    */
-  Reply answer(Function<CatalogState, CatalogRules.Decision> decide)
+  Reply execute(Function<CatalogState, CatalogRules.Decision> decide)
       throws IOException, InterruptedException;
 
   /** The newest state that this node has; empty if it has none yet. No reply may depend on it. */
-  Optional<CatalogState> newest();
+  Optional<CatalogState> newestState();
 
   long logBytes();
 

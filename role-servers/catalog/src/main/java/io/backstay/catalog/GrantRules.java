@@ -1,10 +1,10 @@
 package io.backstay.catalog;
 
-import io.backstay.authority.Authority;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.catalog.CatalogRules.Decision;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;
@@ -25,46 +25,46 @@ final class GrantRules {
 
   private GrantRules() {}
 
-  static Decision deposit(CatalogState state, Command.DepositGrant deposit, Instant now) {
+  static Decision deposit(CatalogState state, Command.StoreGrant deposit, Instant now) {
     Grant grant;
     try {
-      grant = CatalogState.Granted.of(deposit.grant()).grant();
+      grant = CatalogState.GrantEntry.of(deposit.grant()).grant();
     } catch (MalformedFrameException e) {
       return CatalogRules.badInput(state, "invalid grant", "permit a run", e.getMessage());
     }
     if (state.ended().containsKey(grant.run()))
       return CatalogRules.refused(
-          state, EndedRuns.isOver(state, "permit " + grant.command(), grant.run()));
+          state, DestroyRules.runEndedError(state, "permit " + grant.command(), grant.run()));
     long others =
         state.grants().values().stream()
-            .map(CatalogState.Granted::grant)
+            .map(CatalogState.GrantEntry::grant)
             .filter(one -> one.expiry().isAfter(now) && !one.run().equals(grant.run()))
             .count();
     return others >= MAX
         ? CatalogRules.refused(
-            state, CatalogRules.full("grants", "wait until some runs have finished"))
+            state, CatalogRules.fullError("grants", "wait until some runs have finished"))
         : CatalogRules.changed(
             state,
             List.of(new CatalogChange.GrantDeposited(deposit.grant(), now)),
             new Reply.Done());
   }
 
-  static Decision permit(CatalogState state, Command.PermitPaths permit) {
+  static Decision permitPaths(CatalogState state, Command.PermitPaths permit) {
     PathPermission wanted;
     try {
-      wanted = Authority.unverifiedPaths(permit.permission());
+      wanted = SignatureVerifier.decodePathsUnverified(permit.permission());
     } catch (MalformedFrameException e) {
       return CatalogRules.badInput(
           state, "invalid path permission", "permit a path", e.getMessage());
     }
-    List<Signed> known = state.paths().getOrDefault(wanted.volume(), List.of());
+    List<SignedContent> known = state.paths().getOrDefault(wanted.volume(), List.of());
     boolean isKnown =
         known.stream().anyMatch(one -> one.content().equals(permit.permission().content()));
     if (isKnown) return CatalogRules.unchanged(state, new Reply.Done());
     return known.size() >= PATHS_MAX
         ? CatalogRules.refused(
             state,
-            CatalogRules.full(
+            CatalogRules.fullError(
                 "paths of " + wanted.volume(),
                 "use a path that the volume has used before; 'backstay restore' does not"
                     + " count against this limit"))
@@ -73,20 +73,19 @@ final class GrantRules {
   }
 
   static Decision withdraw(CatalogState state, String cluster) {
-    boolean isOver =
-        state.protections().containsKey(cluster) || !state.paths().containsKey(cluster);
+    boolean isOver = state.volumes().containsKey(cluster) || !state.paths().containsKey(cluster);
     return isOver
         ? CatalogRules.unchanged(state, new Reply.Done())
         : CatalogRules.changed(
-            state, List.of(new CatalogChange.ProtectionRemoved(cluster)), new Reply.Done());
+            state, List.of(new CatalogChange.VolumeRemoved(cluster)), new Reply.Done());
   }
 
   static Decision find(CatalogState state, Command.FindGrant find) {
     return CatalogRules.unchanged(
         state,
-        new Reply.Granted(
+        new Reply.GrantLookup(
             Optional.ofNullable(find.originalRunId())
                 .map(state.grants()::get)
-                .map(CatalogState.Granted::signed)));
+                .map(CatalogState.GrantEntry::signed)));
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
@@ -35,7 +35,7 @@ import org.apache.ratis.util.SizeInBytes;
  *   node                     {@link Identity}, in JSON
  *   seed                     the state of a single node that is founding the Raft group
  *   UUID/current/            Ratis: term and vote (raft-meta), log segments
- *   UUID/sm/snapshot.T_I     the state at term T and index I, in {@link LogFile} format
+ *   UUID/sm/snapshot.T_I     the state at term T and index I, in {@link CatalogLogFormat} format
  * raft-lost/                 what the node had before it was last filled again
  * </pre>
  *
@@ -80,7 +80,7 @@ public final class RaftFiles {
       long lastTerm,
       long lastIndex,
       List<String> voters,
-      Optional<CatalogMark> mark,
+      Optional<CatalogVersion> mark,
       Optional<String> damage) {}
 
   /**
@@ -97,8 +97,8 @@ public final class RaftFiles {
   }
 
   /** Whether this catalog directory belongs to a node that uses Raft. */
-  public static boolean isIn(Directory directory) throws IOException {
-    return directory.has(RAFT);
+  public static boolean existsIn(Directory directory) throws IOException {
+    return directory.exists(RAFT);
   }
 
   /** Makes an empty catalog directory that of a node which waits to be filled by a leader. */
@@ -109,11 +109,11 @@ public final class RaftFiles {
 
   /** Reads the directory of any node, even while it runs. Changes nothing. */
   public static Inspection inspect(Directory directory) throws IOException {
-    if (isIn(directory)) return new RaftFiles(directory).read().inspection();
-    Optional<CatalogMark> mark = Optional.empty();
+    if (existsIn(directory)) return new RaftFiles(directory).read().inspection();
+    Optional<CatalogVersion> mark = Optional.empty();
     Optional<String> damage = Optional.empty();
     try {
-      mark = FileStore.readAny(directory).map(CatalogState::mark);
+      mark = FileCatalogStore.readAnyGroup(directory).map(CatalogState::mark);
     } catch (IOException e) {
       damage = Optional.of(String.valueOf(e.getMessage()));
     }
@@ -121,7 +121,7 @@ public final class RaftFiles {
         directory.description(),
         Optional.empty(),
         0,
-        mark.map(CatalogMark::revision).orElse(0L),
+        mark.map(CatalogVersion::revision).orElse(0L),
         List.of(),
         mark,
         damage);
@@ -132,11 +132,11 @@ public final class RaftFiles {
   }
 
   /** Durably turns a single node into the only member of a new Raft group. */
-  void found(Identity identity, CatalogState state) throws IOException {
+  void bootstrap(Identity identity, CatalogState state) throws IOException {
     directory.delete(RAFT + "-new");
     Directory fresh = directory.child(RAFT + "-new");
-    fresh.publish(SEED, encode(state));
-    fresh.publish(NODE, Cbor.json().writeValueAsBytes(identity));
+    fresh.writeAtomically(SEED, encode(state));
+    fresh.writeAtomically(NODE, Cbor.jsonMapper().writeValueAsBytes(identity));
     move(RAFT + "-new", RAFT);
   }
 
@@ -145,7 +145,7 @@ public final class RaftFiles {
   }
 
   /** The founder's state. Present until the first configuration is durable in the log. */
-  Optional<byte[]> seed() throws IOException {
+  Optional<byte[]> readSeed() throws IOException {
     return hasSeed() ? Optional.of(Files.readAllBytes(root.resolve(SEED))) : Optional.empty();
   }
 
@@ -157,19 +157,19 @@ public final class RaftFiles {
   Optional<Identity> identity() throws IOException {
     Path file = root.resolve(NODE);
     return Files.exists(file)
-        ? Optional.of(Cbor.json().readValue(Files.readAllBytes(file), Identity.class))
+        ? Optional.of(Cbor.jsonMapper().readValue(Files.readAllBytes(file), Identity.class))
         : Optional.empty();
   }
 
   void write(Identity identity) throws IOException {
-    directory.child(RAFT).publish(NODE, Cbor.json().writeValueAsBytes(identity));
+    directory.child(RAFT).writeAtomically(NODE, Cbor.jsonMapper().writeValueAsBytes(identity));
   }
 
   /**
    * Leaves an empty node. The identity goes last, and {@code raft} itself stays, so that a crash
    * never leaves a directory that looks like a new catalog.
    */
-  void setAside() throws IOException {
+  void quarantine() throws IOException {
     Directory raft = directory.child(RAFT);
     if (raft.list().isEmpty()) return;
     directory.delete(RAFT + "-lost");
@@ -193,11 +193,13 @@ public final class RaftFiles {
   }
 
   static byte[] encode(CatalogState state) {
-    return LogFile.snapshot(0, new LogFile.Entry(state.revision(), Cbor.write(state.snapshot())));
+    return CatalogLogFormat.encodeSnapshot(
+        0, new CatalogLogFormat.Entry(state.revision(), Cbor.write(state.snapshot())));
   }
 
   static CatalogState decode(byte[] file, String where) throws IOException {
-    List<LogFile.Entry> entries = LogFile.read(where, LogFile.Kind.SNAPSHOT, 0, file).entries();
+    List<CatalogLogFormat.Entry> entries =
+        CatalogLogFormat.read(where, CatalogLogFormat.Kind.SNAPSHOT, 0, file).entries();
     if (entries.size() != 1) throw new DamagedLogException(where + " is incomplete or damaged");
     return CatalogState.of(
         Cbor.read(entries.getFirst().body(), CatalogState.Snapshot.class),
@@ -235,7 +237,7 @@ public final class RaftFiles {
       Optional<Identity> identity = identity();
       if (identity.isEmpty()) return;
       id = Optional.of(identity.get().id());
-      Optional<byte[]> seed = seed();
+      Optional<byte[]> seed = readSeed();
       if (seed.isPresent()) {
         state = Optional.of(decode(seed.get(), root.resolve(SEED).toString()));
         return;

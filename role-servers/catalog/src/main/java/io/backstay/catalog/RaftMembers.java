@@ -1,7 +1,7 @@
 package io.backstay.catalog;
 
 import io.backstay.model.NodeList;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -29,7 +29,7 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
   /** A voter that is silent for this long is replaced, if another node is available. */
   static final Duration REPLACED_AFTER = Duration.ofMinutes(10);
 
-  boolean has(String node) {
+  boolean contains(String node) {
     return idOf(voters, node).isPresent() || idOf(standbys, node).isPresent();
   }
 
@@ -40,10 +40,10 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
    * @param available the present Raft id of each node that answers and has a usable log, by name
    * @param silence how long a node has not answered
    */
-  RaftMembers next(
+  RaftMembers nextConfiguration(
       NodeList list, Map<String, String> available, Function<String, Duration> silence) {
     Predicate<String> isGone = node -> silence.apply(node).compareTo(REPLACED_AFTER) >= 0;
-    List<String> sitting =
+    List<String> incumbents =
         list.names().stream().filter(node -> idOf(voters, node).isPresent()).toList();
     Stream<String> substitutes =
         list.nodes().stream()
@@ -52,7 +52,8 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
             .filter(available::containsKey);
     Stream<String> ranked =
         list.isReplicated()
-            ? Stream.of(sitting.stream().filter(isGone.negate()), substitutes, sitting.stream())
+            ? Stream.of(
+                    incumbents.stream().filter(isGone.negate()), substitutes, incumbents.stream())
                 .flatMap(names -> names)
             : Stream.of(list.authority()).filter(available::containsKey);
     SortedSet<String> newVoters =
@@ -75,6 +76,6 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
   }
 
   private static Optional<String> idOf(Set<String> ids, String node) {
-    return ids.stream().filter(id -> NodeFacts.nameOf(id).equals(node)).findFirst();
+    return ids.stream().filter(id -> NodeInfo.nameOf(id).equals(node)).findFirst();
   }
 }

@@ -1,11 +1,11 @@
 package io.backstay.catalog;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.ErrorCode;
 import io.backstay.wire.Command;
 import io.backstay.wire.Command.RaftCall.Kind;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -43,9 +43,9 @@ public final class RaftTransport implements RpcType {
   /** A frozen node must not hold up its appender for long after it resumes. */
   private static final Duration CALL_MAX = Duration.ofSeconds(5);
 
-  static Parameters parameters(NodeWatch peers) {
+  static Parameters parameters(PeerMonitor peers) {
     Parameters parameters = new Parameters();
-    parameters.put(PEERS, peers, NodeWatch.class);
+    parameters.put(PEERS, peers, PeerMonitor.class);
     return parameters;
   }
 
@@ -64,7 +64,7 @@ public final class RaftTransport implements RpcType {
 
       @Override
       public RaftServerRpc newRaftServerRpc(RaftServer server) {
-        return new Outgoing(parameters.get(PEERS, NodeWatch.class));
+        return new Outgoing(parameters.get(PEERS, PeerMonitor.class));
       }
     };
   }
@@ -75,7 +75,7 @@ public final class RaftTransport implements RpcType {
    * @param sender name in the caller's certificate
    */
   static Reply deliver(RaftServer server, String sender, Command.RaftCall call)
-      throws IOException, RefusedException {
+      throws IOException, BackstayException {
     byte[] bytes = call.request().toArray();
     MessageLite reply =
         switch (call.kind()) {
@@ -101,43 +101,43 @@ public final class RaftTransport implements RpcType {
             yield server.startLeaderElection(request);
           }
         };
-    return new Reply.RaftAnswer(Bytes.of(reply.toByteArray()));
+    return new Reply.RaftResponse(Bytes.of(reply.toByteArray()));
   }
 
   /** Ratis checks neither id. A node that was filled again must not answer for its former self. */
   private static void requireNames(RaftRpcRequestProto request, String sender, RaftServer server)
-      throws RefusedException {
-    if (!NodeFacts.nameOf(request.getRequestorId().toStringUtf8()).equals(sender))
-      throw new RefusedException(
-          RefusalCode.NOT_AUTHORISED, sender + " may call only under its own name");
+      throws BackstayException {
+    if (!NodeInfo.nameOf(request.getRequestorId().toStringUtf8()).equals(sender))
+      throw new BackstayException(
+          ErrorCode.NOT_AUTHORISED, sender + " may call only under its own name");
     if (!request.getReplyId().equals(server.getId().toByteString()))
-      throw new RefusedException(RefusalCode.UNKNOWN_SERVER, "this node is now " + server.getId());
+      throw new BackstayException(ErrorCode.UNKNOWN_SERVER, "this node is now " + server.getId());
   }
 
   /** The leader chooses the file names, which must not lead out of the node's directory. */
   private static void requireSnapshotNames(InstallSnapshotRequestProto request)
-      throws RefusedException {
+      throws BackstayException {
     boolean arePlain =
         request.getSnapshotChunk().getFileChunksList().stream()
             .allMatch(chunk -> chunk.getFilename().matches("(sm/)?snapshot\\.\\d+_\\d+"));
     if (!arePlain || !request.getSnapshotChunk().getRequestId().matches("[\\w-]+"))
-      throw new RefusedException(RefusalCode.BAD_INPUT, "a snapshot has an invalid file name");
+      throw new BackstayException(ErrorCode.BAD_INPUT, "a snapshot has an invalid file name");
   }
 
   private final class Outgoing implements RaftServerRpc {
-    private final NodeWatch peers;
+    private final PeerMonitor peers;
 
-    Outgoing(NodeWatch peers) {
+    Outgoing(PeerMonitor peers) {
       this.peers = peers;
     }
 
     private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
-      String node = NodeFacts.nameOf(to.getReplyId().toStringUtf8());
+      String node = NodeInfo.nameOf(to.getReplyId().toStringUtf8());
       Command call = new Command.RaftCall(kind, Bytes.of(request.toByteArray()));
       try {
-        Reply reply = peers.ask(node, call, CALL_MAX);
-        if (reply instanceof Reply.RaftAnswer(Bytes answer)) return answer.toArray();
-        throw new IOException("%s answered %s".formatted(node, reply.words()));
+        Reply reply = peers.call(node, call, CALL_MAX);
+        if (reply instanceof Reply.RaftResponse(Bytes answer)) return answer.toArray();
+        throw new IOException("%s answered %s".formatted(node, reply.description()));
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw IOUtils.toInterruptedIOException("calling " + node, e);

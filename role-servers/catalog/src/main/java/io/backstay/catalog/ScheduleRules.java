@@ -39,7 +39,7 @@ final class ScheduleRules {
     return Cbor.write(List.copyOf(decision.next().schedules().values())).length > BYTES_MAX
         ? CatalogRules.refused(
             state,
-            CatalogRules.full(
+            CatalogRules.fullError(
                 "schedules", "combine schedules; one schedule can cover many volumes"))
         : decision;
   }

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.FileDirectory;
 import io.backstay.model.Bytes;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,7 +47,7 @@ class CatalogNodeIT {
   void oneNodeBecomesThreeThatOutliveTheirLeaderAndThenOneAgain() throws Exception {
     try (Nodes nodes = new Nodes(root)) {
       nodes.done(write(1));
-      CatalogMark single = nodes.records().mark();
+      CatalogVersion single = nodes.records().version();
       nodes.list(3, THREE);
 
       String leader = nodes.leader();
@@ -61,7 +61,7 @@ class CatalogNodeIT {
       nodes.stop("c0");
       nodes.start("c0");
       assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
-      assertThat(nodes.records().mark().history()).isEqualTo(single.history());
+      assertThat(nodes.records().version().history()).isEqualTo(single.history());
       assertThat(nodes.directory("c0").resolve("raft")).doesNotExist();
     }
   }
@@ -74,7 +74,7 @@ class CatalogNodeIT {
       nodes.isolate(leader);
 
       Command mayDestroy =
-          new Command.MayDestroy("vol0", OperationKind.DELETE_POINT, "run", 0, null);
+          new Command.CheckDestroyAllowed("vol0", OperationKind.DELETE_POINT, "run", 0, null);
       for (Command command : List.of(mayDestroy, new Command.ReadCatalog(), write(1)))
         assertThat(nodes.askAt(leader, command)).isInstanceOf(Reply.NotLeader.class);
 
@@ -99,8 +99,8 @@ class CatalogNodeIT {
     void inflict(Path directory) throws IOException {
       switch (this) {
         case ALL_FILES_LOST -> {
-          FileDirectory.at(directory).delete("raft");
-          RaftFiles.createEmpty(FileDirectory.at(directory));
+          FileDirectory.openOrCreate(directory).delete("raft");
+          RaftFiles.createEmpty(FileDirectory.openOrCreate(directory));
         }
         case VOTE_LOST -> Files.delete(find(directory, "raft-meta"));
         case LOG_LOST -> {
@@ -137,21 +137,22 @@ class CatalogNodeIT {
         nodes.done(write(1 + harm.ordinal()));
         nodes.awaitSameState(THREE);
         String victim = nodes.besides(nodes.leader()).getFirst();
-        String former = nodes.facts(victim).id().orElseThrow();
+        String former = nodes.info(victim).id().orElseThrow();
         nodes.stop(victim);
         harm.inflict(nodes.directory(victim));
-        RaftFiles.Inspection seen = RaftFiles.inspect(FileDirectory.at(nodes.directory(victim)));
+        RaftFiles.Inspection seen =
+            RaftFiles.inspect(FileDirectory.openOrCreate(nodes.directory(victim)));
         assertThat(seen.damage().isPresent())
             .as("%s: %s", harm, seen)
             .isEqualTo(harm != Harm.ALL_FILES_LOST);
 
         nodes.start(victim);
-        assertThat(nodes.facts(victim).id()).as("%s", harm).isNotEqualTo(Optional.of(former));
+        assertThat(nodes.info(victim).id()).as("%s", harm).isNotEqualTo(Optional.of(former));
         nodes.await(
             "a new id",
             () ->
-                nodes.facts(victim).id().filter(nodes.facts(victim).voters()::contains).isPresent()
-                    && !nodes.facts(victim).voters().contains(former));
+                nodes.info(victim).id().filter(nodes.info(victim).voters()::contains).isPresent()
+                    && !nodes.info(victim).voters().contains(former));
         nodes.awaitSameState(THREE);
       }
     }
@@ -167,9 +168,9 @@ class CatalogNodeIT {
       nodes.start("c1");
       nodes.start("c2");
 
-      nodes.await("a candidate", () -> nodes.facts("c2").state() == NodeFacts.State.CANDIDATE);
+      nodes.await("a candidate", () -> nodes.info("c2").state() == NodeInfo.State.CANDIDATE);
       assertThat(nodes.askAt("c2", write(2))).isInstanceOf(Reply.NotLeader.class);
-      assertThat(nodes.facts("c1").state()).isEqualTo(NodeFacts.State.DAMAGED);
+      assertThat(nodes.info("c1").state()).isEqualTo(NodeInfo.State.DAMAGED);
       assertThat(nodes.directory("c1").resolve("raft/node")).exists();
 
       nodes.start("c0");
@@ -193,11 +194,11 @@ class CatalogNodeIT {
         nodes.start(victim);
         for (int i = 0; i < changes; i++)
           nodes.done(
-              i % 2 == 0 ? new Command.RecordRun(run(i)) : new Command.ForgetRun("run" + (i - 1)));
+              i % 2 == 0 ? new Command.RecordRun(run(i)) : new Command.RemoveRun("run" + (i - 1)));
         nodes.awaitSameState(THREE);
 
         nodes.stop(victim);
-        FileDirectory.at(root).delete(victim);
+        FileDirectory.openOrCreate(root).delete(victim);
         Files.move(saved, nodes.directory(victim));
         nodes.start(victim);
         nodes.awaitSameState(THREE);
@@ -226,9 +227,7 @@ class CatalogNodeIT {
   void aStandbyThatWasPromotedCanBeElected() throws Exception {
     try (Nodes nodes = Nodes.three(root)) {
       nodes.list(3, "c0", "c1", "c2", "c3");
-      assertThat(nodes.facts(nodes.leader()).standbys())
-          .map(NodeFacts::nameOf)
-          .containsExactly("c3");
+      assertThat(nodes.info(nodes.leader()).standbys()).map(NodeInfo::nameOf).containsExactly("c3");
       nodes.stop("c2");
       nodes.list(3, "c0", "c1", "c3");
 
@@ -260,7 +259,7 @@ class CatalogNodeIT {
   @Test
   @Tag("campaign")
   void underRandomFaultsNoAcknowledgedChangeIsLostAndNoEpochIsGivenTwice() throws Exception {
-    long seed = Time.system().random().nextLong();
+    long seed = Env.system().random().nextLong();
     Random random = new Random(seed);
     try (Nodes nodes = Nodes.three(root)) {
       Queue<Reservation> given = new ConcurrentLinkedQueue<>();
@@ -275,11 +274,11 @@ class CatalogNodeIT {
                         nodes.ask(
                             Catalogs.reserve(volume, OperationKind.ADD_VOLUME, volume + "-" + i)));
                 given.add(held);
-                nodes.done(new Command.Release(volume, held.epoch()));
+                nodes.done(new Command.ReleaseReservation(volume, held.epoch()));
               }
               return null;
             }));
-        Time.system().fork("client", clients.getLast());
+        Env.system().fork("client", clients.getLast());
       }
       for (int fault = 0; fault < 20; fault++) {
         String victim = random.nextBoolean() ? nodes.leader() : THREE[random.nextInt(3)];
@@ -319,7 +318,7 @@ class CatalogNodeIT {
           "another leader",
           () ->
               others.stream()
-                  .anyMatch(other -> nodes.facts(other).state() == NodeFacts.State.LEADER));
+                  .anyMatch(other -> nodes.info(other).state() == NodeInfo.State.LEADER));
     }
   }
 
@@ -328,14 +327,14 @@ class CatalogNodeIT {
   @Tag("campaign")
   void allNodesRestartTogetherAsThemselves() throws Exception {
     try (Nodes nodes = Nodes.three(root)) {
-      List<String> voters = nodes.facts("c0").voters();
+      List<String> voters = nodes.info("c0").voters();
       for (int round = 1; round <= 3; round++) {
         nodes.done(write(round));
         for (String name : THREE) nodes.stop(name);
         for (String name : THREE) nodes.start(name);
         nodes.awaitSameState(THREE);
       }
-      assertThat(nodes.facts("c0").voters()).isEqualTo(voters);
+      assertThat(nodes.info("c0").voters()).isEqualTo(voters);
       assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
     }
   }

@@ -81,7 +81,7 @@ class CatalogPowerLossIT {
     private final List<CatalogState> possible = new ArrayList<>(List.of(Catalogs.EMPTY));
 
     /** The run that got each epoch of a volume. */
-    private final Map<String, String> told = new HashMap<>();
+    private final Map<String, String> notified = new HashMap<>();
 
     /** Whether the next sync fails. */
     private BooleanSupplier syncFails = () -> false;
@@ -106,7 +106,7 @@ class CatalogPowerLossIT {
         }
       });
       try {
-        FileStore store = open();
+        FileCatalogStore store = open();
         for (int i = 0; i < count; i++) tell(store);
       } catch (ProcessDiedError | IOException expected) {
         // The intended crash, or a start that could not write.
@@ -126,18 +126,18 @@ class CatalogPowerLossIT {
       }
     }
 
-    private FileStore open() throws IOException {
-      FileStore store = Catalogs.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
+    private FileCatalogStore open() throws IOException {
+      FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
       assertThat(store.state()).as("seed %d", seed).isIn(possible);
       settle(store.state());
       return store;
     }
 
-    private void tell(FileStore store) {
+    private void tell(FileCatalogStore store) {
       Command.ForCatalog command = commands.next(store.state());
       possible.add(decide(store.state(), command).next());
       try {
-        remember(store.answer(state -> decide(state, command)));
+        remember(store.execute(state -> decide(state, command)));
         settle(store.state());
       } catch (IOException expected) {
         // There was no reply, so the change may or may not exist.
@@ -147,7 +147,7 @@ class CatalogPowerLossIT {
     private void remember(Reply reply) {
       if (!(reply instanceof Reply.Reserved(Reservation given))) return;
       String run = given.originalRunId() + given.operation();
-      String before = told.put(given.volume() + "/" + given.epoch(), run);
+      String before = notified.put(given.volume() + "/" + given.epoch(), run);
       assertThat(before).as("seed %d: %s was issued twice", seed, given).isIn(null, run);
     }
 

@@ -5,22 +5,22 @@ import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.catalog.CatalogRules.Decision;
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.FrameCodec;
-import io.backstay.wire.LongMessages;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Message;
+import io.backstay.wire.MultipartMessages;
 import io.backstay.wire.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -35,12 +35,12 @@ class CatalogRulesTest {
   /** The catalog was replaced by a copy from before the volume was added (rule P20). */
   @Test
   void aVolumeKnownOnlyToServersIsAdoptedAndKeepsItsIdentity() {
-    ProtectionRecord known = record("late", 1).bornAs(7).withVersion(9);
+    VolumeRecord known = record("late", 1).asNewVolume(7).withVersion(9);
     Command.AdoptVolume adopt = new Command.AdoptVolume(known, 12);
     CatalogState adopted = after(EMPTY, adopt);
-    ProtectionRecord record = adopted.protections().get("late").record();
-    assertThat(record).isEqualTo(known.withVersion(13).in(adopted.history()));
-    assertThat(known.mayBecome(record)).isTrue();
+    VolumeRecord record = adopted.volumes().get("late").record();
+    assertThat(record).isEqualTo(known.withVersion(13).withHistory(adopted.history()));
+    assertThat(known.canUpdateTo(record)).isTrue();
     assertThat(known.isSucceededBy(record)).isFalse();
     assertThat(adopted.reservations()).isEmpty();
     // The epoch of the next run is high enough for the servers.
@@ -49,7 +49,7 @@ class CatalogRulesTest {
     after(
         adopted,
         reserve("late", SET_VOLUME, "r"),
-        new Command.WriteProtection(14, record.withSize(4096)));
+        new Command.WriteVolumeRecord(14, record.withSize(4096)));
   }
 
   @Test
@@ -57,7 +57,7 @@ class CatalogRulesTest {
     for (CatalogState state :
         List.of(withVolume("vol0"), after(EMPTY, reserve("vol0", ADD_VOLUME, "r"))))
       assertThat(refusal(decide(state, new Command.AdoptVolume(record("vol0", 5), 5)).reply()))
-          .isEqualTo(RefusalCode.ALREADY_EXISTS);
+          .isEqualTo(ErrorCode.ALREADY_EXISTS);
   }
 
   /** The highest possible epoch would leave none for the next run (rule U9). */
@@ -67,7 +67,7 @@ class CatalogRulesTest {
         List.of(
             new Command.AdoptVolume(record("late", 1), Long.MAX_VALUE),
             new Command.AdoptVolume(record("late", Long.MAX_VALUE - 1), 1)))
-      assertThat(refusal(decide(EMPTY, adopt).reply())).isEqualTo(RefusalCode.BAD_INPUT);
+      assertThat(refusal(decide(EMPTY, adopt).reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   // ---- reservations
@@ -79,7 +79,7 @@ class CatalogRulesTest {
       for (OperationKind wanted : reserving()) {
         CatalogState held = after(withVolume("vol0"), reserve("vol0", holder, "r1"));
         Decision decision = decide(held, reserve("vol0", wanted, "r2"));
-        if (Exclusion.mayRunBeside(holder, wanted)) {
+        if (ConcurrencyRules.canRunConcurrently(holder, wanted)) {
           assertThat(reserved(decision.reply()).epoch()).as(holder + " " + wanted).isEqualTo(3);
         } else {
           assertThat(decision.reply())
@@ -87,7 +87,7 @@ class CatalogRulesTest {
               .isInstanceOfSatisfying(
                   Reply.Refused.class,
                   refused -> {
-                    assertThat(refused.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
+                    assertThat(refused.error().code()).isEqualTo(ErrorCode.ALREADY_RUNNING);
                     assertThat(refused.holder()).contains(held.reservations().getFirst());
                   });
           assertThat(decision.changes()).isEmpty();
@@ -104,7 +104,7 @@ class CatalogRulesTest {
   void noTwoReservingOperationsMayRunConcurrently() {
     for (OperationKind one : reserving()) {
       for (OperationKind other : reserving()) {
-        assertThat(Exclusion.mayRunBeside(one, other)).as(one + " " + other).isFalse();
+        assertThat(ConcurrencyRules.canRunConcurrently(one, other)).as(one + " " + other).isFalse();
       }
     }
   }
@@ -113,9 +113,9 @@ class CatalogRulesTest {
   void theExclusionTableIsSymmetric() {
     for (OperationKind one : OperationKind.values()) {
       for (OperationKind other : OperationKind.values()) {
-        assertThat(Exclusion.mayRunBeside(one, other))
+        assertThat(ConcurrencyRules.canRunConcurrently(one, other))
             .as(one + " " + other)
-            .isEqualTo(Exclusion.mayRunBeside(other, one));
+            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, one));
       }
     }
   }
@@ -125,13 +125,13 @@ class CatalogRulesTest {
   void anOperationThatOnlyTakesAHoldGetsNoReservation() {
     for (OperationKind kind : List.of(RESTORE, VERIFY)) {
       Decision decision = decide(withVolume("vol0"), reserve("vol0", kind, "r"));
-      assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.BAD_INPUT);
+      assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
     }
   }
 
   @Test
   void theSameRunGetsItsExistingReservation() {
-    Command.Reserve wanted = reserve("vol0", FULL_BACKUP, "r1");
+    Command.ReserveVolume wanted = reserve("vol0", FULL_BACKUP, "r1");
     Decision first = decide(withVolume("vol0"), wanted);
     Decision again =
         CatalogRules.decide(first.next(), wanted, NOON.plusSeconds(9), Catalogs.UNSIGNED);
@@ -147,12 +147,15 @@ class CatalogRulesTest {
   void anotherRunWorkflowOrOperationIsNotTheSameRun() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     String workflow = "full-backup/vol0";
-    for (Command.Reserve other :
+    for (Command.ReserveVolume other :
         List.of(
-            new Command.Reserve("vol0", FULL_BACKUP, workflow, "r2", "hash", Optional.empty()),
-            new Command.Reserve("vol0", FULL_BACKUP, "by-hand", "r1", "hash", Optional.empty()),
-            new Command.Reserve("vol0", HASH_BACKUP, workflow, "r1", "hash", Optional.empty()))) {
-      assertThat(refusal(decide(held, other).reply())).isEqualTo(RefusalCode.ALREADY_RUNNING);
+            new Command.ReserveVolume(
+                "vol0", FULL_BACKUP, workflow, "r2", "hash", Optional.empty()),
+            new Command.ReserveVolume(
+                "vol0", FULL_BACKUP, "by-hand", "r1", "hash", Optional.empty()),
+            new Command.ReserveVolume(
+                "vol0", HASH_BACKUP, workflow, "r1", "hash", Optional.empty()))) {
+      assertThat(refusal(decide(held, other).reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
     }
   }
 
@@ -175,7 +178,7 @@ class CatalogRulesTest {
             reserve("vol0", FULL_BACKUP, "r1"),
             supersede("vol0", FULL_BACKUP, "r2", 2));
     Decision late = decide(held, supersede("vol0", FULL_BACKUP, "r3", 2));
-    assertThat(refusal(late.reply())).isEqualTo(RefusalCode.ALREADY_RUNNING);
+    assertThat(refusal(late.reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
   }
 
   @Test
@@ -188,7 +191,7 @@ class CatalogRulesTest {
   void aReleaseOfAnotherEpochChangesNothing() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     for (long epoch : new long[] {0, 1, 3}) {
-      Decision decision = decide(held, new Command.Release("vol0", epoch));
+      Decision decision = decide(held, new Command.ReleaseReservation("vol0", epoch));
       assertThat(decision.reply()).isEqualTo(new Reply.Done());
       assertThat(decision.next()).isSameAs(held);
     }
@@ -197,7 +200,7 @@ class CatalogRulesTest {
   @Test
   void aReleaseIsIdempotent() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
-    Command.Release release = new Command.Release("vol0", 2);
+    Command.ReleaseReservation release = new Command.ReleaseReservation("vol0", 2);
     CatalogState free = after(held, release);
     assertThat(free.holders("vol0")).isEmpty();
     assertThat(decide(free, release).next()).isSameAs(free);
@@ -214,7 +217,7 @@ class CatalogRulesTest {
   void anUnknownVolumeIsNotReservedForOperationsThatNeedItToExist() {
     for (OperationKind kind : List.of(FULL_BACKUP, HASH_BACKUP, DELETE_POINT, CLEAR_VOLUME)) {
       assertThat(refusal(decide(EMPTY, reserve("vol0", kind, "r")).reply()))
-          .isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+          .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
     }
   }
 
@@ -225,8 +228,8 @@ class CatalogRulesTest {
         after(
             withVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
-            new Command.RemoveProtection(2, "vol0"),
-            new Command.Release("vol0", 2));
+            new Command.RemoveVolumeRecord(2, "vol0"),
+            new Command.ReleaseReservation("vol0", 2));
     assertThat(reserved(decide(cleared, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
         .isEqualTo(3);
   }
@@ -234,13 +237,13 @@ class CatalogRulesTest {
   @Test
   void aReservationWithMissingOrOverlongTextsIsBadInput() {
     for (String text : Arrays.asList(null, "", "x".repeat(CatalogRules.TEXT_MAX + 1))) {
-      Command.Reserve bad =
-          new Command.Reserve("vol0", ADD_VOLUME, text, "r", "hash", Optional.empty());
-      assertThat(refusal(decide(EMPTY, bad).reply())).isEqualTo(RefusalCode.BAD_INPUT);
+      Command.ReserveVolume bad =
+          new Command.ReserveVolume("vol0", ADD_VOLUME, text, "r", "hash", Optional.empty());
+      assertThat(refusal(decide(EMPTY, bad).reply())).isEqualTo(ErrorCode.BAD_INPUT);
     }
-    Command.Reserve badName =
-        new Command.Reserve("../x", ADD_VOLUME, "w", "r", "hash", Optional.empty());
-    assertThat(refusal(decide(EMPTY, badName).reply())).isEqualTo(RefusalCode.BAD_INPUT);
+    Command.ReserveVolume badName =
+        new Command.ReserveVolume("../x", ADD_VOLUME, "w", "r", "hash", Optional.empty());
+    assertThat(refusal(decide(EMPTY, badName).reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   // ---- fencing
@@ -256,22 +259,22 @@ class CatalogRulesTest {
     for (long epoch : new long[] {0, 1, 2, 4}) {
       for (Command.ForCatalog command :
           List.of(
-              new Command.WriteProtection(epoch, record("vol0", 2)),
-              new Command.RemoveProtection(epoch, "vol0"))) {
+              new Command.WriteVolumeRecord(epoch, record("vol0", 2)),
+              new Command.RemoveVolumeRecord(epoch, "vol0"))) {
         Decision decision = decide(superseded, command);
-        assertThat(refusal(decision.reply())).as("epoch %d", epoch).isEqualTo(RefusalCode.FENCED);
+        assertThat(refusal(decision.reply())).as("epoch %d", epoch).isEqualTo(ErrorCode.FENCED);
         assertThat(decision.changes()).isEmpty();
       }
     }
-    after(superseded, new Command.WriteProtection(3, record("vol0", 2)));
-    after(superseded, new Command.RemoveProtection(3, "vol0"));
+    after(superseded, new Command.WriteVolumeRecord(3, record("vol0", 2)));
+    after(superseded, new Command.RemoveVolumeRecord(3, "vol0"));
   }
 
   @Test
   void aRecordIsNotChangedAfterTheReservationWasReleased() {
     Decision decision =
-        decide(withVolume("vol0"), new Command.WriteProtection(1, record("vol0", 2)));
-    assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.FENCED);
+        decide(withVolume("vol0"), new Command.WriteVolumeRecord(1, record("vol0", 2)));
+    assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.FENCED);
   }
 
   /** Rule K2: the epoch increases with each reservation, even if the volume was removed. */
@@ -281,9 +284,9 @@ class CatalogRulesTest {
         after(
             withVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
-            new Command.RemoveProtection(2, "vol0"),
-            new Command.Release("vol0", 2));
-    assertThat(removed.protections()).isEmpty();
+            new Command.RemoveVolumeRecord(2, "vol0"),
+            new Command.ReleaseReservation("vol0", 2));
+    assertThat(removed.volumes()).isEmpty();
     assertThat(reserved(decide(removed, reserve("vol0", ADD_VOLUME, "r2")).reply()).epoch())
         .isEqualTo(3);
   }
@@ -296,10 +299,11 @@ class CatalogRulesTest {
   @Test
   void aRecordIsSignedAndStoredAsItsNextVersion() throws MalformedFrameException {
     CatalogState held = after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
-    Decision decision = decide(held, new Command.WriteProtection(1, record("vol0", 1)));
-    Signed signed = ((Reply.SignedRecord) decision.reply()).record();
-    assertThat(Cbor.volume(signed)).isEqualTo(record("vol0", 1).bornAs(1).in(Catalogs.HISTORY));
-    assertThat(decision.next().records().protections()).containsExactly(signed);
+    Decision decision = decide(held, new Command.WriteVolumeRecord(1, record("vol0", 1)));
+    SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
+    assertThat(Cbor.decodeVolumeRecord(signed))
+        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(Catalogs.HISTORY));
+    assertThat(decision.next().records().volumeRecords()).containsExactly(signed);
   }
 
   /**
@@ -309,20 +313,20 @@ class CatalogRulesTest {
   void aVolumeKeepsTheNumberOfItsFirstRecord() throws MalformedFrameException {
     CatalogState first = withVolume("vol0");
     CatalogState held = after(first, reserve("vol0", RESIZE, "r9"));
-    ProtectionRecord fromAnOldClient = record("vol0", 1).withSize(2 << 20);
-    Decision decision = decide(held, new Command.WriteProtection(2, fromAnOldClient));
-    Signed signed = ((Reply.SignedRecord) decision.reply()).record();
-    assertThat(Cbor.volume(signed).born()).contains(1L);
+    VolumeRecord fromAnOldClient = record("vol0", 1).withSize(2 << 20);
+    Decision decision = decide(held, new Command.WriteVolumeRecord(2, fromAnOldClient));
+    SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
+    assertThat(Cbor.decodeVolumeRecord(signed).createdVersion()).contains(1L);
 
     CatalogState cleared =
         after(
             withVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
-            new Command.RemoveProtection(2, "vol0"),
-            new Command.Release("vol0", 2),
+            new Command.RemoveVolumeRecord(2, "vol0"),
+            new Command.ReleaseReservation("vol0", 2),
             reserve("vol0", ADD_VOLUME, "r2"),
-            new Command.WriteProtection(3, record("vol0", 1)));
-    assertThat(cleared.protections().get("vol0").record().born()).contains(3L);
+            new Command.WriteVolumeRecord(3, record("vol0", 1)));
+    assertThat(cleared.volumes().get("vol0").record().createdVersion()).contains(3L);
   }
 
   /** Rule K1: changed only by compare-and-set. */
@@ -330,11 +334,11 @@ class CatalogRulesTest {
   void aRecordThatIsNotTheNextVersionIsRefused() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", ADD_VOLUME, "r1"));
     for (long version : new long[] {3, 4}) {
-      Decision decision = decide(held, new Command.WriteProtection(2, record("vol0", version)));
-      assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.VERSION_CONFLICT);
+      Decision decision = decide(held, new Command.WriteVolumeRecord(2, record("vol0", version)));
+      assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.VERSION_CONFLICT);
     }
-    ProtectionRecord other =
-        ProtectionRecord.builder()
+    VolumeRecord other =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.PLAIN)
@@ -344,14 +348,14 @@ class CatalogRulesTest {
             .archives(List.of("a0"))
             .primary("a0")
             .build();
-    assertThat(refusal(decide(held, new Command.WriteProtection(2, other)).reply()))
-        .isEqualTo(RefusalCode.VERSION_CONFLICT);
+    assertThat(refusal(decide(held, new Command.WriteVolumeRecord(2, other)).reply()))
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
   }
 
   @Test
   void writingARecordIsIdempotent() {
     CatalogState held = after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
-    Command.ForCatalog write = new Command.WriteProtection(1, record("vol0", 1));
+    Command.ForCatalog write = new Command.WriteVolumeRecord(1, record("vol0", 1));
     Decision first = decide(held, write);
     Decision again = decide(first.next(), write);
     assertThat(again.reply()).isEqualTo(first.reply());
@@ -361,9 +365,9 @@ class CatalogRulesTest {
   @Test
   void removingARecordIsIdempotent() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
-    Command.ForCatalog remove = new Command.RemoveProtection(2, "vol0");
+    Command.ForCatalog remove = new Command.RemoveVolumeRecord(2, "vol0");
     CatalogState removed = after(held, remove);
-    assertThat(removed.protections()).isEmpty();
+    assertThat(removed.volumes()).isEmpty();
     assertThat(decide(removed, remove).next()).isSameAs(removed);
   }
 
@@ -374,9 +378,9 @@ class CatalogRulesTest {
   void aServerWriteRequiresTheVersionThatTheWriterSaw() {
     CatalogState one = after(EMPTY, new Command.WriteServer(server("a0", 1), 0));
     assertThat(refusal(decide(one, new Command.WriteServer(server("a0", 2), 0)).reply()))
-        .isEqualTo(RefusalCode.VERSION_CONFLICT);
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
     assertThat(refusal(decide(one, new Command.WriteServer(server("a1", 2), 1)).reply()))
-        .isEqualTo(RefusalCode.VERSION_CONFLICT);
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
     CatalogState two = after(one, new Command.WriteServer(server("a0", 2), 1));
     assertThat(two.records().servers()).containsExactly(server("a0", 2));
     assertThat(two.records().serverVersions()).containsEntry("a0", 2L);
@@ -403,9 +407,9 @@ class CatalogRulesTest {
     Reply.CatalogRecords records =
         (Reply.CatalogRecords) decide(state, new Command.ReadCatalog()).reply();
     assertThat(records.group()).isEqualTo("g");
-    assertThat(records.mark().revision()).isEqualTo(5);
+    assertThat(records.version().revision()).isEqualTo(5);
     assertThat(records.servers()).hasSize(1);
-    assertThat(records.protections()).hasSize(1);
+    assertThat(records.volumeRecords()).hasSize(1);
     assertThat(records.reservations()).hasSize(1);
   }
 
@@ -428,14 +432,14 @@ class CatalogRulesTest {
     }
     assertThat(state.servers().size()).isGreaterThan(200);
     assertThat(state.reservations()).isNotEmpty();
-    assertThat(Cbor.write(new Message.Answer(state.records())).length)
-        .isLessThanOrEqualTo(LongMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX);
+    assertThat(Cbor.write(new Message.Response(state.records())).length)
+        .isLessThanOrEqualTo(MultipartMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX);
   }
 
   /** Rule G9. */
   @Test
   void aGroupAtTheVolumeLimitRefusesAnotherVolume() throws Exception {
-    List<Signed> records =
+    List<SignedContent> records =
         IntStream.range(1, CatalogView.VOLUMES_MAX)
             .mapToObj(i -> UNSIGNED.sign(Cbor.write(record("v" + i, 1))))
             .toList();
@@ -460,13 +464,13 @@ class CatalogRulesTest {
         after(
             CatalogState.of(snapshot, 1),
             reserve("last", ADD_VOLUME, "r1"),
-            new Command.WriteProtection(1, record("last", 1)),
+            new Command.WriteVolumeRecord(1, record("last", 1)),
             reserve("more", ADD_VOLUME, "r2"));
 
-    assertThat(state.protections()).hasSize(CatalogView.VOLUMES_MAX);
+    assertThat(state.volumes()).hasSize(CatalogView.VOLUMES_MAX);
     assertThat(
             refusedForSpace(
-                decide(state, new Command.WriteProtection(1, record("more", 1))).reply()))
+                decide(state, new Command.WriteVolumeRecord(1, record("more", 1))).reply()))
         .isTrue();
   }
 
@@ -475,15 +479,16 @@ class CatalogRulesTest {
     ServerRecord large =
         new ServerRecord("a0", Role.ARCHIVE, "n0", "x".repeat(CatalogRules.RECORD_BYTES_MAX), "");
     Decision decision = decide(EMPTY, new Command.WriteServer(large, 0));
-    assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.BAD_INPUT);
+    assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   private static boolean refusedForSpace(Reply reply) {
-    return reply instanceof Reply.Refused(var refusal, var _)
-        && refusal.code() == RefusalCode.NO_SPACE;
+    return reply instanceof Reply.Refused(var error, var _) && error.code() == ErrorCode.NO_SPACE;
   }
 
   private static List<OperationKind> reserving() {
-    return Arrays.stream(OperationKind.values()).filter(Exclusion::reserves).toList();
+    return Arrays.stream(OperationKind.values())
+        .filter(ConcurrencyRules::needsReservation)
+        .toList();
   }
 }

@@ -6,17 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.Signer;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.wire.CatalogProof;
+import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -39,7 +39,7 @@ class CatalogServiceTest {
   private final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   private final CatalogService catalog =
       new CatalogService(
-          "g", new MemoryDisk().directory("/catalog"), UNSIGNED, Time.system(), metrics);
+          "g", new MemoryDisk().directory("/catalog"), UNSIGNED, Env.system(), metrics);
 
   /** Rule K5: the role in a certificate decides which commands are allowed. */
   @Test
@@ -49,9 +49,10 @@ class CatalogServiceTest {
     for (Role role : Role.values()) {
       boolean may = mayChange.contains(role);
       assertThat(isAllowed(role, reserve("vol0", ADD_VOLUME, "r1"))).isEqualTo(may);
-      assertThat(isAllowed(role, new Command.WriteProtection(1, record("vol0", 1)))).isEqualTo(may);
-      assertThat(isAllowed(role, new Command.RemoveProtection(1, "vol0"))).isEqualTo(may);
-      assertThat(isAllowed(role, new Command.Release("vol0", 1))).isEqualTo(may);
+      assertThat(isAllowed(role, new Command.WriteVolumeRecord(1, record("vol0", 1))))
+          .isEqualTo(may);
+      assertThat(isAllowed(role, new Command.RemoveVolumeRecord(1, "vol0"))).isEqualTo(may);
+      assertThat(isAllowed(role, new Command.ReleaseReservation("vol0", 1))).isEqualTo(may);
     }
   }
 
@@ -81,16 +82,16 @@ class CatalogServiceTest {
   void aPeerOfAnotherGroupIsRefused() throws Exception {
     catalog.start();
     assertThatThrownBy(
-            () -> catalog.answer(new Peer("other", "o", Role.OPERATOR), new Command.ReadCatalog()))
-        .isInstanceOf(RefusedException.class)
-        .extracting(e -> ((RefusedException) e).refusal().code())
-        .isEqualTo(RefusalCode.WRONG_GROUP);
+            () -> catalog.handle(new Peer("other", "o", Role.OPERATOR), new Command.ReadCatalog()))
+        .isInstanceOf(BackstayException.class)
+        .extracting(e -> ((BackstayException) e).error().code())
+        .isEqualTo(ErrorCode.WRONG_GROUP);
   }
 
   /** Rule M3: a server accepts a record that the catalog of its group has signed. */
   @Test
   void aServerOfTheGroupTrustsWhatTheCatalogSigned(@TempDir Path pki) throws Exception {
-    CertificateAuthority ca = CertificateAuthority.create(pki, "g", Time.system());
+    CertificateAuthority ca = CertificateAuthority.create(pki, "g", Env.system());
     CertificateFiles files = ca.issueSigning("c0", Role.CATALOG, pki);
     Signer signer = Signer.load(files.key(), files.certificate());
     CatalogService signing =
@@ -98,26 +99,26 @@ class CatalogServiceTest {
             "g",
             new MemoryDisk().directory("/signing"),
             signer::sign,
-            Time.system(),
+            Env.system(),
             new SimpleMeterRegistry());
     signing.start();
-    signing.answer(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
-    Reply reply = signing.answer(OPERATOR, new Command.WriteProtection(1, record("vol0", 1)));
-    History history = signing.catalogMark().orElseThrow().history();
-    assertThat(ca.authority().verifyRecord(((Reply.SignedRecord) reply).record()))
-        .isEqualTo(record("vol0", 1).bornAs(1).in(history));
+    signing.handle(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
+    Reply reply = signing.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));
+    GroupHistory history = signing.catalogMark().orElseThrow().history();
+    assertThat(ca.verifier().verifyRecord(((Reply.SignedRecord) reply).record()))
+        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(history));
   }
 
   /** Otherwise, it would reissue the epochs that were issued after that copy was made. */
   @Test
   void aRolledBackCatalogChangesNothingRuleJ5() throws Exception {
     catalog.start();
-    CatalogMark own = catalog.catalogMark().orElseThrow();
-    tell("a1", new CatalogMark(own.history().fork(0, new Random(1)), 1L << 40));
+    CatalogVersion own = catalog.catalogMark().orElseThrow();
+    tell("a1", new CatalogVersion(own.history().fork(0, new Random(1)), 1L << 40));
     reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
-    tell("a0", new CatalogMark(own.history(), 99));
+    tell("a0", new CatalogVersion(own.history(), 99));
     assertThat(Catalogs.refusal(ask(reserve("vol1", ADD_VOLUME, "r2"))))
-        .isEqualTo(RefusalCode.HISTORY_DIVERGED);
+        .isEqualTo(ErrorCode.HISTORY_DIVERGED);
     tell("a0", own);
     reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
   }
@@ -126,22 +127,22 @@ class CatalogServiceTest {
   @Test
   void aClaimOfALaterStateIsIgnoredWithoutProof() throws Exception {
     catalog.start();
-    CatalogMark own = catalog.catalogMark().orElseThrow();
-    CatalogMark later = new CatalogMark(own.history(), 1L << 40);
+    CatalogVersion own = catalog.catalogMark().orElseThrow();
+    CatalogVersion later = new CatalogVersion(own.history(), 1L << 40);
     Peer proxy = new Peer("g", "p0", Role.PROXY);
     Reply.CatalogRecords records =
         (Reply.CatalogRecords)
-            catalog.answer(proxy, new Command.ReadCatalog(Optional.of(later), Optional.empty()));
-    catalog.answer(proxy, new Command.ReadCatalog(Optional.of(later), records.proof()));
+            catalog.handle(proxy, new Command.ReadCatalog(Optional.of(later), Optional.empty()));
+    catalog.handle(proxy, new Command.ReadCatalog(Optional.of(later), records.proof()));
     assertThat(records.proof()).isPresent();
     reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
     assertThat(catalog.catalogMark().orElseThrow().revision()).isLessThan(100);
   }
 
-  private void tell(String archive, CatalogMark known) throws Exception {
-    CatalogProof proof =
-        CatalogProof.of(Brief.catalogRecords(known, "g", List.of(), List.of(), List.of()));
-    catalog.answer(
+  private void tell(String archive, CatalogVersion known) throws Exception {
+    CatalogDigest proof =
+        CatalogDigest.of(Brief.catalogRecords(known, "g", List.of(), List.of(), List.of()));
+    catalog.handle(
         new Peer("g", archive, Role.ARCHIVE),
         new Command.ReadCatalog(Optional.of(known), Optional.of(UNSIGNED.sign(Cbor.write(proof)))));
   }
@@ -150,7 +151,8 @@ class CatalogServiceTest {
   void aRefusedWriteChangesNothing() throws Exception {
     catalog.start();
     assertThat(isAllowed(Role.ARCHIVE, new Command.WriteServer(server("a0", 1), 0))).isFalse();
-    assertThat(((Reply.CatalogRecords) ask(new Command.ReadCatalog())).mark().revision()).isZero();
+    assertThat(((Reply.CatalogRecords) ask(new Command.ReadCatalog())).version().revision())
+        .isZero();
   }
 
   @Test
@@ -183,9 +185,9 @@ class CatalogServiceTest {
     catalog.start();
     for (Command command : List.of(new Command.ListPoints("vol0"), new Command.Unknown())) {
       assertThatThrownBy(() -> ask(command))
-          .isInstanceOf(RefusedException.class)
-          .extracting(e -> ((RefusedException) e).refusal().code())
-          .isEqualTo(RefusalCode.UNSUPPORTED);
+          .isInstanceOf(BackstayException.class)
+          .extracting(e -> ((BackstayException) e).error().code())
+          .isEqualTo(ErrorCode.UNSUPPORTED);
     }
   }
 
@@ -204,16 +206,16 @@ class CatalogServiceTest {
     return metrics.get("backstay.catalog." + name).gauge().value();
   }
 
-  private Reply ask(Command command) throws RefusedException, IOException, InterruptedException {
-    return catalog.answer(OPERATOR, command);
+  private Reply ask(Command command) throws BackstayException, IOException, InterruptedException {
+    return catalog.handle(OPERATOR, command);
   }
 
   private boolean isAllowed(Role role, Command command) throws IOException, InterruptedException {
     try {
-      catalog.answer(new Peer("g", "somebody", role), command);
+      catalog.handle(new Peer("g", "somebody", role), command);
       return true;
-    } catch (RefusedException e) {
-      assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_AUTHORISED);
+    } catch (BackstayException e) {
+      assertThat(e.error().code()).isEqualTo(ErrorCode.NOT_AUTHORISED);
       return false;
     }
   }
@@ -222,17 +224,17 @@ class CatalogServiceTest {
   @Test
   void volumesAreSentOnlyIfTheyDifferFromTheCopy() throws Exception {
     catalog.start();
-    catalog.answer(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
-    var copy = (Reply.CatalogRecords) catalog.answer(OPERATOR, new Command.ReadCatalog());
+    catalog.handle(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
+    var copy = (Reply.CatalogRecords) catalog.handle(OPERATOR, new Command.ReadCatalog());
     Command again =
         new Command.ReadCatalog(
             Optional.empty(), Optional.empty(), Optional.of(copy.hashOfVolumes()));
 
-    catalog.answer(OPERATOR, reserve("vol1", ADD_VOLUME, "r2"));
-    assertThat(((Reply.SameVolumes) catalog.answer(OPERATOR, again)).rest().reservations())
+    catalog.handle(OPERATOR, reserve("vol1", ADD_VOLUME, "r2"));
+    assertThat(((Reply.VolumesUnchanged) catalog.handle(OPERATOR, again)).rest().reservations())
         .hasSize(2);
 
-    catalog.answer(OPERATOR, new Command.WriteProtection(1, record("vol0", 1)));
-    assertThat(((Reply.CatalogRecords) catalog.answer(OPERATOR, again)).protections()).hasSize(1);
+    catalog.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));
+    assertThat(((Reply.CatalogRecords) catalog.handle(OPERATOR, again)).volumeRecords()).hasSize(1);
   }
 }

@@ -2,16 +2,16 @@ package io.backstay.catalog;
 
 import io.backstay.catalog.CatalogRules.Decision;
 import io.backstay.model.Bytes;
-import io.backstay.model.History;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -30,32 +30,40 @@ final class Catalogs {
   /** Does not sign: the bytes are left unchanged. */
   static final RecordSigner UNSIGNED =
       content ->
-          new Signed(
+          new SignedContent(
               Bytes.of(content), Bytes.of(new byte[64]), Bytes.of("not a certificate".getBytes()));
 
-  static final History HISTORY = new History("0000000a", List.of());
+  static final GroupHistory HISTORY = new GroupHistory("0000000a", List.of());
 
   static final CatalogState EMPTY = CatalogState.empty("g", HISTORY);
 
   private Catalogs() {}
 
   /** Opens a store for a new group. */
-  static FileStore open(Directory directory, String group, long logBytesMax) throws IOException {
-    return FileStore.open(directory, group, logBytesMax, () -> CatalogState.empty(group, HISTORY));
+  static FileCatalogStore open(Directory directory, String group, long logBytesMax)
+      throws IOException {
+    return FileCatalogStore.open(
+        directory, group, logBytesMax, () -> CatalogState.empty(group, HISTORY));
   }
 
-  static Command.Reserve reserve(String volume, OperationKind operation, String run) {
-    return new Command.Reserve(
-        volume, operation, operation.word() + "/" + volume, run, "hash", Optional.empty());
+  static Command.ReserveVolume reserve(String volume, OperationKind operation, String run) {
+    return new Command.ReserveVolume(
+        volume, operation, operation.externalName() + "/" + volume, run, "hash", Optional.empty());
   }
 
-  static Command.Reserve supersede(String volume, OperationKind operation, String run, long epoch) {
-    return new Command.Reserve(
-        volume, operation, operation.word() + "/" + volume, run, "hash", Optional.of(epoch));
+  static Command.ReserveVolume supersede(
+      String volume, OperationKind operation, String run, long epoch) {
+    return new Command.ReserveVolume(
+        volume,
+        operation,
+        operation.externalName() + "/" + volume,
+        run,
+        "hash",
+        Optional.of(epoch));
   }
 
-  static ProtectionRecord record(String volume, long version) {
-    return ProtectionRecord.builder()
+  static VolumeRecord record(String volume, long version) {
+    return VolumeRecord.builder()
         .version(version)
         .volume(volume)
         .kind(VolumeKind.PLAIN)
@@ -78,7 +86,7 @@ final class Catalogs {
         "vol*",
         "Replicate",
         Map.of("to", "a1"),
-        new ScheduleRecord.When.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin")),
+        new ScheduleRecord.Recurrence.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin")),
         paused,
         NOON);
   }
@@ -91,8 +99,8 @@ final class Catalogs {
   static CatalogState after(CatalogState state, Command.ForCatalog... commands) {
     for (Command.ForCatalog command : commands) {
       Decision decision = decide(state, command);
-      if (decision.reply() instanceof Reply.Refused(var refusal, var _)) {
-        throw new AssertionError(command + " was refused: " + refusal);
+      if (decision.reply() instanceof Reply.Refused(var error, var _)) {
+        throw new AssertionError(command + " was refused: " + error);
       }
       state = decision.next();
     }
@@ -104,8 +112,8 @@ final class Catalogs {
     return after(
         EMPTY,
         reserve(volume, OperationKind.ADD_VOLUME, "run-of-add"),
-        new Command.WriteProtection(1, record(volume, 1)),
-        new Command.Release(volume, 1));
+        new Command.WriteVolumeRecord(1, record(volume, 1)),
+        new Command.ReleaseReservation(volume, 1));
   }
 
   static Reservation reserved(Reply reply) {
@@ -113,8 +121,8 @@ final class Catalogs {
     throw new AssertionError("not reserved: " + reply);
   }
 
-  static RefusalCode refusal(Reply reply) {
-    if (reply instanceof Reply.Refused(var refusal, var _)) return refusal.code();
+  static ErrorCode refusal(Reply reply) {
+    if (reply instanceof Reply.Refused(var error, var _)) return error.code();
     throw new AssertionError("not refused: " + reply);
   }
 }

@@ -6,11 +6,11 @@ import static io.backstay.catalog.Catalogs.decide;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
 import io.backstay.model.PathPermission;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** A grant exists only until its run has finished (rule U3). */
 class GrantRulesTest {
-  private static Signed grant(String run, Instant now) {
+  private static SignedContent grant(String run, Instant now) {
     Grant grant =
         new Grant(
             "g",
@@ -38,36 +38,37 @@ class GrantRulesTest {
     return UNSIGNED.sign(Cbor.write(grant));
   }
 
-  private static Optional<Signed> found(CatalogState state, String run) {
-    return ((Reply.Granted) decide(state, new Command.FindGrant(run)).reply()).grant();
+  private static Optional<SignedContent> found(CatalogState state, String run) {
+    return ((Reply.GrantLookup) decide(state, new Command.FindGrant(run)).reply()).grant();
   }
 
   @Test
   void aGrantIsKeptUntilItsRunFinishes() {
-    Signed grant = grant("r1", NOON);
-    CatalogState granted = decide(Catalogs.EMPTY, new Command.DepositGrant(grant)).next();
+    SignedContent grant = grant("r1", NOON);
+    CatalogState granted = decide(Catalogs.EMPTY, new Command.StoreGrant(grant)).next();
     assertThat(found(granted, "r1")).contains(grant);
     assertThat(found(granted, "r2")).isEmpty();
     CatalogState over = decide(granted, new Command.EndRun("r1")).next();
     assertThat(found(over, "r1")).isEmpty();
-    assertThat(decide(over, new Command.DepositGrant(grant)).reply())
+    assertThat(decide(over, new Command.StoreGrant(grant)).reply())
         .isInstanceOfSatisfying(
             Reply.Refused.class,
-            refused -> assertThat(refused.refusal().code()).isEqualTo(RefusalCode.SUPERSEDED));
+            refused -> assertThat(refused.error().code()).isEqualTo(ErrorCode.SUPERSEDED));
   }
 
   @Test
   void anInvalidGrantIsRefused() {
-    Signed text = new Signed(Bytes.of(new byte[9]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
-    assertThat(decide(Catalogs.EMPTY, new Command.DepositGrant(text)).reply())
+    SignedContent text =
+        new SignedContent(Bytes.of(new byte[9]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
+    assertThat(decide(Catalogs.EMPTY, new Command.StoreGrant(text)).reply())
         .isInstanceOf(Reply.Refused.class);
   }
 
   @Test
   void anExpiredGrantIsRemovedWhenTheNextOneArrives() {
-    CatalogState state = decide(Catalogs.EMPTY, new Command.DepositGrant(grant("r1", NOON))).next();
+    CatalogState state = decide(Catalogs.EMPTY, new Command.StoreGrant(grant("r1", NOON))).next();
     Instant later = NOON.plus(Grant.VALID_FOR).plus(Duration.ofSeconds(1));
-    var next = new Command.DepositGrant(grant("r2", later));
+    var next = new Command.StoreGrant(grant("r2", later));
     assertThat(CatalogRules.decide(state, next, later, UNSIGNED).next().grants())
         .containsOnlyKeys("r2");
   }
@@ -77,7 +78,7 @@ class GrantRulesTest {
   void theNumbersOfGrantsAndOfPermittedPathsAreLimited() {
     CatalogState state = Catalogs.EMPTY;
     for (int i = 0; i <= GrantRules.MAX; i++)
-      state = decide(state, new Command.DepositGrant(grant("r" + i, NOON))).next();
+      state = decide(state, new Command.StoreGrant(grant("r" + i, NOON))).next();
     assertThat(state.grants()).hasSize(GrantRules.MAX);
     for (int i = 0; i <= GrantRules.PATHS_MAX; i++) {
       var paths = new PathPermission("g", "vol0", List.of("n0:/dev/disk" + i));
@@ -89,19 +90,19 @@ class GrantRulesTest {
   /** Rule U2. */
   @Test
   void permittedPathsStayWithTheVolumeUntilItIsCleared() throws Exception {
-    Signed paths =
+    SignedContent paths =
         UNSIGNED.sign(Cbor.write(new PathPermission("g", "vol0", List.of("n0:/dev/vol0"))));
     var permit = new Command.PermitPaths(paths);
     MemoryDisk disk = new MemoryDisk();
-    FileStore store = Catalogs.open(disk.directory("/catalog"), "g", 1);
-    store.answer(state -> decide(state, permit));
-    store.answer(state -> decide(state, permit));
+    FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", 1);
+    store.execute(state -> decide(state, permit));
+    store.execute(state -> decide(state, permit));
     disk.processDeath();
     CatalogState state = Catalogs.open(disk.directory("/catalog"), "g", 1).state();
     assertThat(state.records().paths()).as("for copies, too").containsExactly(paths);
     state = decide(state, Catalogs.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
-    state = decide(state, new Command.WriteProtection(1, Catalogs.record("vol0", 1))).next();
-    state = decide(state, new Command.RemoveProtection(1, "vol0")).next();
+    state = decide(state, new Command.WriteVolumeRecord(1, Catalogs.record("vol0", 1))).next();
+    state = decide(state, new Command.RemoveVolumeRecord(1, "vol0")).next();
     assertThat(state.records().paths()).isEmpty();
   }
 
@@ -114,9 +115,9 @@ class GrantRulesTest {
       state = decide(state, new Command.PermitPaths(UNSIGNED.sign(Cbor.write(paths)))).next();
     }
     state = decide(state, Catalogs.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
-    state = decide(state, new Command.WriteProtection(1, Catalogs.record("vol0", 1))).next();
+    state = decide(state, new Command.WriteVolumeRecord(1, Catalogs.record("vol0", 1))).next();
     for (String name : List.of("lxd", "vol0", "unknown"))
-      state = decide(state, new Command.WithdrawPaths(name)).next();
+      state = decide(state, new Command.RevokePaths(name)).next();
     assertThat(state.paths()).containsOnlyKeys("vol0");
   }
 
@@ -124,8 +125,8 @@ class GrantRulesTest {
   void grantsSurviveACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
-      FileStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
-      store.answer(state -> decide(state, new Command.DepositGrant(grant("r1", NOON))));
+      FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      store.execute(state -> decide(state, new Command.StoreGrant(grant("r1", NOON))));
       disk.processDeath();
       store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
       assertThat(store.state().grants()).containsOnlyKeys("r1");

@@ -3,20 +3,20 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.FileDirectory;
-import io.backstay.model.CatalogMark;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.NodeList;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.seam.Directory;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
@@ -51,14 +51,14 @@ final class Nodes implements AutoCloseable {
   private static final RecordSigner SIGNER =
       new RecordSigner() {
         @Override
-        public Signed sign(byte[] content) {
+        public SignedContent sign(byte[] content) {
           return Catalogs.UNSIGNED.sign(content);
         }
 
         @Override
-        public NodeList verifyNodes(Signed signed) {
+        public NodeList verifyNodes(SignedContent signed) {
           try {
-            return Cbor.nodes(signed);
+            return Cbor.decodeNodeList(signed);
           } catch (MalformedFrameException e) {
             throw new AssertionError(e);
           }
@@ -66,7 +66,7 @@ final class Nodes implements AutoCloseable {
       };
 
   private final Path root;
-  private final Time time = Time.system();
+  private final Env env = Env.system();
   private final Map<String, CatalogNode> running = new ConcurrentSkipListMap<>();
   private final Map<String, Duration> clocks = new ConcurrentHashMap<>();
 
@@ -99,12 +99,12 @@ final class Nodes implements AutoCloseable {
   }
 
   void start(String name) throws IOException {
-    Directory directory = FileDirectory.at(Files.createDirectories(directory(name)));
-    Time own =
-        new OtherTime(time) {
+    Directory directory = FileDirectory.openOrCreate(Files.createDirectories(directory(name)));
+    Env own =
+        new ForwardingEnv(env) {
           @Override
           public Instant now() {
-            return time.now().plus(clocks.getOrDefault(name, Duration.ZERO));
+            return delegate.now().plus(clocks.getOrDefault(name, Duration.ZERO));
           }
         };
     CatalogService service =
@@ -120,8 +120,8 @@ final class Nodes implements AutoCloseable {
 
   /** Starts a node with an empty directory, as its supervisor does. */
   void startEmpty(String name) throws IOException {
-    FileDirectory.at(root).delete(name);
-    RaftFiles.createEmpty(FileDirectory.at(Files.createDirectories(directory(name))));
+    FileDirectory.openOrCreate(root).delete(name);
+    RaftFiles.createEmpty(FileDirectory.openOrCreate(Files.createDirectories(directory(name))));
     start(name);
   }
 
@@ -134,7 +134,7 @@ final class Nodes implements AutoCloseable {
         startEmpty(name);
       }
     NodeList present = before.list().orElseGet(() -> NodeList.of("g", node("c0")));
-    NodeList next = present.next(voters, "c0", Stream.of(names).map(Nodes::node).toList());
+    NodeList next = present.nextVersion(voters, "c0", Stream.of(names).map(Nodes::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
     done(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
     await(
@@ -147,7 +147,7 @@ final class Nodes implements AutoCloseable {
                         : !leader.isChanging()
                             && leader.voters().size() == voters
                             && Stream.concat(leader.voters().stream(), leader.standbys().stream())
-                                .map(NodeFacts::nameOf)
+                                .map(NodeInfo::nameOf)
                                 .sorted()
                                 .toList()
                                 .equals(List.of(names)))
@@ -184,9 +184,9 @@ final class Nodes implements AutoCloseable {
     try {
       return node == null
           ? new Reply.NotLeader(Optional.empty(), List.of(), false)
-          : node.answer(OPERATOR, command);
-    } catch (RefusedException e) {
-      return new Reply.Refused(e.refusal());
+          : node.handle(OPERATOR, command);
+    } catch (BackstayException e) {
+      return new Reply.Refused(e.error());
     } catch (IOException | InterruptedException e) {
       throw new AssertionError(e);
     }
@@ -214,15 +214,15 @@ final class Nodes implements AutoCloseable {
     return (Reply.CatalogRecords) ask(new Command.ReadCatalog());
   }
 
-  NodeFacts facts(String name) {
-    return (NodeFacts) askAt(name, new Command.DescribeNode(true));
+  NodeInfo info(String name) {
+    return (NodeInfo) askAt(name, new Command.DescribeNode(true));
   }
 
-  private Optional<NodeFacts> leading() {
+  private Optional<NodeInfo> leading() {
     return running.keySet().stream()
-        .map(this::facts)
-        .filter(facts -> facts.state() == NodeFacts.State.LEADER)
-        .max(Comparator.comparingLong(NodeFacts::term));
+        .map(this::info)
+        .filter(info -> info.state() == NodeInfo.State.LEADER)
+        .max(Comparator.comparingLong(NodeInfo::term));
   }
 
   String leader() throws InterruptedException {
@@ -230,7 +230,7 @@ final class Nodes implements AutoCloseable {
     await(
         "a leader",
         () -> {
-          leading().ifPresent(facts -> name.set(facts.name()));
+          leading().ifPresent(info -> name.set(info.name()));
           return name.get() != null;
         });
     return name.get();
@@ -243,28 +243,26 @@ final class Nodes implements AutoCloseable {
 
   /** Waits until these nodes have applied the leader's state, and have the same hash for it. */
   void awaitSameState(String... names) throws InterruptedException {
-    CatalogMark mark = records().mark();
+    CatalogVersion mark = records().version();
     await(
         "revision " + mark.revision(),
         () ->
             Stream.of(names)
-                .allMatch(
-                    name -> facts(name).details().orElseThrow().mark().equals(Optional.of(mark))));
+                .allMatch(name ->
+                    info(name).details().orElseThrow().appliedVersion().equals(Optional.of(mark))));
     assertThat(
-            Stream.of(names)
-                .map(name -> facts(name).details().orElseThrow().stateHash())
-                .distinct())
+            Stream.of(names).map(name -> info(name).details().orElseThrow().stateHash()).distinct())
         .hasSize(1);
   }
 
   void await(String what, BooleanSupplier condition) throws InterruptedException {
-    long deadline = time.nanos() + AWAIT_MAX.toNanos();
+    long deadline = env.nanoTime() + AWAIT_MAX.toNanos();
     while (!condition.getAsBoolean()) {
-      if (time.nanos() - deadline > 0)
+      if (env.nanoTime() - deadline > 0)
         throw new AssertionError(
             "no sign of %s: %s"
-                .formatted(what, running.keySet().stream().map(this::facts).toList()));
-      time.sleep(Duration.ofMillis(20));
+                .formatted(what, running.keySet().stream().map(this::info).toList()));
+      env.sleep(Duration.ofMillis(20));
     }
   }
 
@@ -286,20 +284,20 @@ final class Nodes implements AutoCloseable {
     }
 
     @Override
-    public Reply ask(ServerRecord server, Command command, Duration limit)
-        throws RefusedException, UnreachableException, InterruptedException {
+    public Reply call(ServerRecord server, Command command, Duration limit)
+        throws BackstayException, UnreachableException, InterruptedException {
       CatalogNode node = running.get(server.name());
       if (node == null || cuts.contains(List.of(name, server.name())))
         throw new UnreachableException(server.name() + " is cut off", null);
       // As on a real network, interrupting the caller must not interrupt the receiver. Ratis
       // interrupts the remaining vote requests once it has a majority, which would otherwise abort
       // the receiver's write of its new term.
-      var answer = new FutureTask<>(() -> node.answer(new Peer("g", name, Role.CATALOG), command));
-      time.fork("answer " + name, answer);
+      var answer = new FutureTask<>(() -> node.handle(new Peer("g", name, Role.CATALOG), command));
+      env.fork("answer " + name, answer);
       try {
         return answer.get();
       } catch (ExecutionException e) {
-        if (e.getCause() instanceof RefusedException refused) throw refused;
+        if (e.getCause() instanceof BackstayException refused) throw refused;
         if (e.getCause() instanceof RuntimeException unchecked) throw unchecked;
         if (e.getCause() instanceof IOException) throw new UnreachableException(e.getMessage(), e);
         throw new AssertionError(e.getCause());

@@ -27,7 +27,7 @@ class OldCatalogIT {
   private static final long LOG_BYTES_MAX = 64 << 10;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private FileStore store;
+  private FileCatalogStore store;
   private Instant now = NOON;
 
   @Test
@@ -84,14 +84,14 @@ class OldCatalogIT {
               : run % destroyingEvery == 0 ? OperationKind.APPLY : OperationKind.HASH_BACKUP;
       String id = new UUID(0, run).toString();
       long epoch = Catalogs.reserved(answer(Catalogs.reserve(volume, kind, id))).epoch();
-      if (run < VOLUMES) answer(new Command.WriteProtection(epoch, Catalogs.record(volume, 1)));
-      answer(new Command.Release(volume, epoch));
+      if (run < VOLUMES) answer(new Command.WriteVolumeRecord(epoch, Catalogs.record(volume, 1)));
+      answer(new Command.ReleaseReservation(volume, epoch));
     }
     CatalogState before = store.state();
     disk.powerLoss(new Random(1));
-    assertThat(FileStore.read(directory(), "g")).contains(before);
+    assertThat(FileCatalogStore.read(directory(), "g")).contains(before);
     assertThat(before.reservations()).isEmpty();
-    assertThat(before.ended()).hasSize(CatalogState.ENDED_KEPT_MIN);
+    assertThat(before.ended()).hasSize(CatalogState.ENDED_RETAINED_MIN);
     long bytes = 0;
     for (String name : directory().list()) bytes += directory().sizeBytes(name);
     assertThat(directory().list()).hasSizeLessThan(6);
@@ -103,7 +103,7 @@ class OldCatalogIT {
   }
 
   private Reply answer(Command.ForCatalog command) throws IOException {
-    Reply reply = store.answer(state -> CatalogRules.decide(state, command, now, UNSIGNED));
+    Reply reply = store.execute(state -> CatalogRules.decide(state, command, now, UNSIGNED));
     assertThat(reply).isNotInstanceOf(Reply.Refused.class);
     return reply;
   }

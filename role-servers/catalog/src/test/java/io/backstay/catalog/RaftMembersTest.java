@@ -3,7 +3,7 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.NodeList;
-import io.backstay.wire.NodeFacts;
+import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +31,7 @@ class RaftMembersTest {
   }
 
   private static Map<String, String> answering(String ids) {
-    return ids(ids).stream().collect(Collectors.toMap(NodeFacts::nameOf, id -> id));
+    return ids(ids).stream().collect(Collectors.toMap(NodeInfo::nameOf, id -> id));
   }
 
   /** A node called c3 is a spare. */
@@ -50,9 +50,10 @@ class RaftMembersTest {
   @Test
   void oneVoterBecomesThreeOnlyWhenBothOthersAreReady() {
     RaftMembers alone = members("c0@1", "");
-    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), NOBODY_GONE))
+    assertThat(alone.nextConfiguration(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), NOBODY_GONE))
         .isEqualTo(alone);
-    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c2@1"), NOBODY_GONE))
+    assertThat(
+            alone.nextConfiguration(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c2@1"), NOBODY_GONE))
         .isEqualTo(THREE);
   }
 
@@ -60,21 +61,24 @@ class RaftMembersTest {
   void aVoterThatIsAwayForTenMinutesIsReplacedByAStandbyRatherThanASpare() {
     NodeList five = list(3, "c0 c1 c2 c3 c4");
     Map<String, String> others = answering("c0@1 c1@1 c3@1 c4@1");
-    assertThat(THREE.next(five, others, NOBODY_GONE)).isEqualTo(members("c0@1 c1@1 c2@1", "c4@1"));
-    assertThat(THREE.next(five, others, C2_GONE)).isEqualTo(members("c0@1 c1@1 c4@1", ""));
-    assertThat(THREE.next(list(3, "c0 c1 c2 c3"), others, C2_GONE))
+    assertThat(THREE.nextConfiguration(five, others, NOBODY_GONE))
+        .isEqualTo(members("c0@1 c1@1 c2@1", "c4@1"));
+    assertThat(THREE.nextConfiguration(five, others, C2_GONE))
+        .isEqualTo(members("c0@1 c1@1 c4@1", ""));
+    assertThat(THREE.nextConfiguration(list(3, "c0 c1 c2 c3"), others, C2_GONE))
         .isEqualTo(members("c0@1 c1@1 c3@1", ""));
   }
 
   @Test
   void aLostVoterStaysIfNobodyCanReplaceIt() {
-    assertThat(THREE.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), C2_GONE)).isEqualTo(THREE);
+    assertThat(THREE.nextConfiguration(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), C2_GONE))
+        .isEqualTo(THREE);
   }
 
   /** Rule C17. */
   @Test
   void aNodeThatTheOperatorHasNotListedIsNeverPromoted() {
-    assertThat(THREE.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c9@1"), C2_GONE))
+    assertThat(THREE.nextConfiguration(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c9@1"), C2_GONE))
         .isEqualTo(THREE);
   }
 
@@ -82,7 +86,8 @@ class RaftMembersTest {
   void aReplacedVoterReturnsAsAStandby() {
     assertThat(
             members("c0@1 c1@1 c4@1", "")
-                .next(list(3, "c0 c1 c2 c4"), answering("c0@1 c1@1 c2@2 c4@1"), NOBODY_GONE))
+                .nextConfiguration(
+                    list(3, "c0 c1 c2 c4"), answering("c0@1 c1@1 c2@2 c4@1"), NOBODY_GONE))
         .isEqualTo(members("c0@1 c1@1 c4@1", "c2@2"));
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.catalog;
 
 import static io.backstay.catalog.Catalogs.*;
 
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
 import io.backstay.model.ScheduleRecord;
@@ -18,7 +18,7 @@ import java.util.random.RandomGenerator;
  */
 final class RandomCommands {
   private static final List<OperationKind> RESERVING =
-      Arrays.stream(OperationKind.values()).filter(Exclusion::reserves).toList();
+      Arrays.stream(OperationKind.values()).filter(ConcurrencyRules::needsReservation).toList();
 
   private final RandomGenerator random;
 
@@ -34,20 +34,20 @@ final class RandomCommands {
         String name = "a" + random.nextInt(3);
         long version =
             Optional.ofNullable(state.servers().get(name))
-                .map(CatalogState.Server::version)
+                .map(CatalogState.ServerEntry::version)
                 .orElse(0L);
         yield new Command.WriteServer(server(name, random.nextInt(100)), near(version));
       }
       case 2, 3 -> {
         long version =
-            Optional.ofNullable(state.protections().get(volume))
-                .map(protection -> protection.record().version())
+            Optional.ofNullable(state.volumes().get(volume))
+                .map(volumeEntry -> volumeEntry.record().version())
                 .orElse(0L);
-        yield new Command.WriteProtection(
+        yield new Command.WriteVolumeRecord(
             epoch(state, volume), record(volume, Math.max(1, near(version + 1))));
       }
-      case 4 -> new Command.RemoveProtection(epoch(state, volume), volume);
-      case 5, 6 -> new Command.Release(volume, epoch(state, volume));
+      case 4 -> new Command.RemoveVolumeRecord(epoch(state, volume), volume);
+      case 5, 6 -> new Command.ReleaseReservation(volume, epoch(state, volume));
       case 7 -> {
         String name = "nightly" + random.nextInt(2);
         long version =

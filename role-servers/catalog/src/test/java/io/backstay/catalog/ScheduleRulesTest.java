@@ -4,7 +4,7 @@ import static io.backstay.catalog.Catalogs.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.catalog.CatalogRules.Decision;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -21,7 +21,7 @@ class ScheduleRulesTest {
     assertThat(decide(one, write).reply()).as("again").isEqualTo(new Reply.Written(1));
     assertThat(
             refusal(decide(one, new Command.WriteSchedule(schedule("nightly", 0, true))).reply()))
-        .isEqualTo(RefusalCode.VERSION_CONFLICT);
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
     CatalogState two = after(one, new Command.WriteSchedule(schedule("nightly", 1, true)));
     assertThat(decide(two, new Command.ListSchedules()).reply())
         .isEqualTo(new Reply.Schedules(List.of(schedule("nightly", 2, true)), Map.of()));
@@ -49,7 +49,7 @@ class ScheduleRulesTest {
               one.since());
       Decision decision = decide(state, new Command.WriteSchedule(large));
       if (decision.reply() instanceof Reply.Refused refused) {
-        assertThat(refused.refusal().code()).isEqualTo(RefusalCode.NO_SPACE);
+        assertThat(refused.error().code()).isEqualTo(ErrorCode.NO_SPACE);
         assertThat(decision.next()).isSameAs(state);
         return;
       }

@@ -4,14 +4,14 @@ import io.backstay.model.Bytes;
 import java.util.Optional;
 
 /** A host that is set up correctly. Subclasses supply the group and the answers of its servers. */
-abstract class TestSite implements NodeSite {
+abstract class TestSite implements NodeContext {
   @Override
-  public boolean notifies() {
+  public boolean hasNotifications() {
     return true;
   }
 
   @Override
-  public int operators() {
+  public int operatorCount() {
     return 1;
   }
 

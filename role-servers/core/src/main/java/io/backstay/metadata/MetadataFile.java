@@ -45,52 +45,52 @@ public final class MetadataFile<T> {
    * @throws UnsupportedFormatException if another release wrote the file
    */
   public Optional<T> load() throws IOException {
-    if (!directory.has(name)) return Optional.empty();
+    if (!directory.exists(name)) return Optional.empty();
     byte[] content = directory.read(name);
     int end = 0;
     while (end < content.length && content[end] != '\n') end++;
     Matcher line = FIRST_LINE.matcher(new String(content, 0, end, StandardCharsets.US_ASCII));
-    if (!line.matches()) throw unlikeOurs(new String(content, 0, end, StandardCharsets.US_ASCII));
+    if (!line.matches()) throw formatError(new String(content, 0, end, StandardCharsets.US_ASCII));
     int length = content.length - end - 1;
     if (length != Integer.parseInt(line.group(2))) {
-      throw damaged(
+      throw damagedError(
           "it has %d bytes after its first line, but that line says %s"
               .formatted(length, line.group(2)));
     }
     String checksum = checksum(content, end + 1, length);
     if (!checksum.equals(line.group(1))) {
-      throw damaged(
+      throw damagedError(
           "its checksum is %s, but its first line says %s".formatted(checksum, line.group(1)));
     }
     try {
-      return Optional.of(Cbor.json().readValue(content, end + 1, length, type));
+      return Optional.of(Cbor.jsonMapper().readValue(content, end + 1, length, type));
     } catch (JsonProcessingException e) {
       throw new UnsupportedFormatException(location(), e.getOriginalMessage());
     }
   }
 
-  private IOException unlikeOurs(String firstLine) {
+  private IOException formatError(String firstLine) {
     Matcher other = OTHER_VERSION.matcher(firstLine);
     return other.lookingAt()
         ? new UnsupportedFormatException(location(), Integer.parseInt(other.group(1)), VERSION)
-        : damaged("its first line is not a Backstay header");
+        : damagedError("its first line is not a Backstay header");
   }
 
   private String location() {
     return name + " in " + directory.description();
   }
 
-  private IOException damaged(String how) {
+  private IOException damagedError(String how) {
     return new DamagedMetadataException("cannot read %s: %s".formatted(location(), how));
   }
 
   /** The value is durable when this returns. */
   public void publish(T value) throws IOException {
-    directory.publish(name, encode(value));
+    directory.writeAtomically(name, encode(value));
   }
 
   static <T> byte[] encode(T value) throws IOException {
-    byte[] json = Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(value);
+    byte[] json = Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(value);
     String line =
         "backstay-metadata %d crc32c=%s bytes=%d\n"
             .formatted(VERSION, checksum(json, 0, json.length), json.length);

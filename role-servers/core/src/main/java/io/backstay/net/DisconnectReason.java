@@ -27,12 +27,12 @@ public final class DisconnectReason {
       List.of("PEER_DID_NOT_RETURN_A_CERTIFICATE", "Empty client certificate chain");
 
   /** Matches "finishConnect(..) failed with error(-111): Connection refused: /127.0.0.1:30007". */
-  private static final Pattern OF_THE_SYSTEM =
+  private static final Pattern SYSTEM_ERROR =
       Pattern.compile(".* failed with error\\(-\\d+\\): ([^:]+).*", Pattern.DOTALL);
 
   private DisconnectReason() {}
 
-  public static String of(Throwable thrown) {
+  public static String describe(Throwable thrown) {
     Throwable outer =
         thrown instanceof DecoderException decoder && decoder.getCause() != null
             ? decoder.getCause()
@@ -69,12 +69,12 @@ public final class DisconnectReason {
 
   private static String text(Throwable thrown) {
     if (thrown.getMessage() == null) return thrown.getClass().getSimpleName();
-    Matcher system = OF_THE_SYSTEM.matcher(thrown.getMessage());
+    Matcher system = SYSTEM_ERROR.matcher(thrown.getMessage());
     return system.matches() ? system.group(1).toLowerCase(Locale.ROOT) : thrown.getMessage();
   }
 
   /** Whether the failure is just a reset or timeout, rather than the peer's fault. */
-  public static boolean isCut(Throwable thrown) {
+  public static boolean isResetOrTimeout(Throwable thrown) {
     return thrown instanceof IOException && !(thrown instanceof SSLException);
   }
 }

@@ -17,36 +17,36 @@ import java.util.function.IntPredicate;
  */
 final class FrameReader {
   private final IntPredicate heads;
-  private final IntFunction<Optional<PayloadMemory.Lease>> memory;
+  private final IntFunction<Optional<PayloadAllocator.Lease>> memory;
   private final ByteBuffer header = ByteBuffer.allocate(FrameCodec.HEADER_BYTES);
-  private Step step = new Header();
+  private State state = new ReadingHeader();
 
-  private sealed interface Step {}
+  private sealed interface State {}
 
-  private record Header() implements Step {}
+  private record ReadingHeader() implements State {}
 
   /** The header has arrived, but there is no memory for the head yet. */
-  private record Announced(FrameCodec.Header header) implements Step {}
+  private record AwaitingMemory(FrameCodec.Header header) implements State {}
 
-  private record Prefix(FrameCodec.Header header, ByteBuffer bytes) implements Step {}
+  private record ReadingPrefix(FrameCodec.Header header, ByteBuffer bytes) implements State {}
 
   /** Only the payload is missing. {@code bytes} is a view of its buffer. */
-  private record Body(ReceivedFrame arrival, ByteBuffer bytes) implements Step {}
+  private record ReadingPayload(ReceivedFrame received, ByteBuffer bytes) implements State {}
 
   private sealed interface Progress {}
 
-  private record Needs() implements Progress {}
+  private record Blocked() implements Progress {}
 
-  private record Went(Step on) implements Progress {}
+  private record Advanced(State next) implements Progress {}
 
-  private record Complete(ReceivedFrame arrival) implements Progress {}
+  private record Complete(ReceivedFrame received) implements Progress {}
 
   /**
    * @param heads tests whether memory is available for a head of a given size
    * @param memory returns a buffer for a payload of a given size, or empty if no memory is
    *     available
    */
-  FrameReader(IntPredicate heads, IntFunction<Optional<PayloadMemory.Lease>> memory) {
+  FrameReader(IntPredicate heads, IntFunction<Optional<PayloadAllocator.Lease>> memory) {
     this.heads = heads;
     this.memory = memory;
   }
@@ -58,62 +58,63 @@ final class FrameReader {
   Optional<ReceivedFrame> read(ByteBuf in) throws IOException {
     while (true) {
       Progress progress =
-          switch (step) {
-            case Header start -> readHeader(in);
-            case Announced announced -> begin(announced.header);
-            case Prefix prefix -> readPrefix(prefix, in);
-            case Body body -> readBody(body, in);
+          switch (state) {
+            case ReadingHeader start -> readHeader(in);
+            case AwaitingMemory awaitingMemory -> begin(awaitingMemory.header);
+            case ReadingPrefix prefix -> readPrefix(prefix, in);
+            case ReadingPayload readingPayload -> readBody(readingPayload, in);
           };
       switch (progress) {
-        case Needs more -> {
+        case Blocked more -> {
           return Optional.empty();
         }
-        case Went went -> step = went.on;
+        case Advanced advanced -> state = advanced.next;
         case Complete complete -> {
-          step = new Header();
-          return Optional.of(complete.arrival);
+          state = new ReadingHeader();
+          return Optional.of(complete.received);
         }
       }
     }
   }
 
   private Progress readHeader(ByteBuf in) throws MalformedFrameException {
-    if (!fill(header, in)) return new Needs();
+    if (!fill(header, in)) return new Blocked();
     FrameCodec.Header found = FrameCodec.decodeHeader(header.flip());
     header.clear();
-    if (found.isKeepAlive()) return new Went(new Header());
-    return new Went(new Announced(found));
+    if (found.isKeepAlive()) return new Advanced(new ReadingHeader());
+    return new Advanced(new AwaitingMemory(found));
   }
 
   private Progress begin(FrameCodec.Header found) {
-    if (!heads.test(found.prefixBytes())) return new Needs();
-    return new Went(new Prefix(found, ByteBuffer.allocate(found.prefixBytes())));
+    if (!heads.test(found.prefixBytes())) return new Blocked();
+    return new Advanced(new ReadingPrefix(found, ByteBuffer.allocate(found.prefixBytes())));
   }
 
-  private Progress readPrefix(Prefix prefix, ByteBuf in) throws IOException {
-    if (!fill(prefix.bytes, in)) return new Needs();
+  private Progress readPrefix(ReadingPrefix prefix, ByteBuf in) throws IOException {
+    if (!fill(prefix.bytes, in)) return new Blocked();
     ByteBuffer bytes = prefix.bytes.duplicate().flip();
     int payloadBytes = prefix.header.payloadBytes();
     if (payloadBytes == 0) {
       Frame frame = FrameCodec.decode(prefix.header, bytes, ByteBuffer.allocate(0), () -> {});
       return new Complete(new ReceivedFrame(frame, prefix.header.prefixBytes()));
     }
-    Optional<PayloadMemory.Lease> taken = memory.apply(payloadBytes);
-    if (taken.isEmpty()) return new Needs();
-    PayloadMemory.Lease lease = taken.get();
+    Optional<PayloadAllocator.Lease> taken = memory.apply(payloadBytes);
+    if (taken.isEmpty()) return new Blocked();
+    PayloadAllocator.Lease lease = taken.get();
     boolean decoded = false;
     try {
       Frame frame = FrameCodec.decode(prefix.header, bytes, lease.buffer(), lease.release());
       decoded = true;
-      return new Went(
-          new Body(new ReceivedFrame(frame, prefix.header.prefixBytes()), lease.buffer()));
+      return new Advanced(
+          new ReadingPayload(
+              new ReceivedFrame(frame, prefix.header.prefixBytes()), lease.buffer()));
     } finally {
       if (!decoded) lease.release().run();
     }
   }
 
-  private static Progress readBody(Body body, ByteBuf in) {
-    return fill(body.bytes, in) ? new Complete(body.arrival) : new Needs();
+  private static Progress readBody(ReadingPayload readingPayload, ByteBuf in) {
+    return fill(readingPayload.bytes, in) ? new Complete(readingPayload.received) : new Blocked();
   }
 
   private static boolean fill(ByteBuffer buffer, ByteBuf in) {
@@ -125,13 +126,14 @@ final class FrameReader {
   }
 
   /** Whether the reader is between frames, where the connection may close cleanly. */
-  boolean betweenFrames() {
-    return step instanceof Header && header.position() == 0;
+  boolean isBetweenFrames() {
+    return state instanceof ReadingHeader && header.position() == 0;
   }
 
   /** Releases the buffers of an incomplete frame. */
   void close() {
-    if (step instanceof Body body) body.arrival.frame().payload().close();
-    step = new Header();
+    if (state instanceof ReadingPayload readingPayload)
+      readingPayload.received.frame().payload().close();
+    state = new ReadingHeader();
   }
 }

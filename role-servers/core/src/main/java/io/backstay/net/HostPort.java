@@ -40,7 +40,7 @@ public record HostPort(String host, int port) {
   }
 
   /** The address of a socket's peer, for messages. */
-  public static String text(SocketAddress address) {
+  public static String format(SocketAddress address) {
     return address instanceof InetSocketAddress internet && !internet.isUnresolved()
         ? of(internet).toString()
         : String.valueOf(address);

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -21,29 +21,29 @@ import java.util.concurrent.locks.Condition;
  */
 final class NettyChannel implements Channel {
   private final Peer peer;
-  private final Wire wire;
-  private final Limits limits;
+  private final Backend backend;
+  private final NetworkLimits limits;
 
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Condition arrived = lock.newCondition();
   private final Condition drained = lock.newCondition();
   private final ArrayDeque<ReceivedFrame> queue = new ArrayDeque<>();
-  private Optional<String> over = Optional.empty();
+  private Optional<String> closeReason = Optional.empty();
   private long queuedBytes;
   private long sendingBytes;
   private boolean receiverWaits;
   private boolean reportDemand;
 
   /** The event loop's side. Any thread may call its methods. */
-  interface Wire {
+  interface Backend {
 
     X509Certificate certificate();
 
     /** The peer's address, as host:port. */
-    String remote();
+    String remoteAddress();
 
     /**
-     * Writes prefix and payload. Reports progress to {@link NettyChannel#left}, and closes the
+     * Writes prefix and payload. Reports progress to {@link NettyChannel#onWritten}, and closes the
      * payload at the end.
      *
      * @throws RejectedExecutionException if the event loop has shut down, in which case the caller
@@ -52,22 +52,22 @@ final class NettyChannel implements Channel {
     void write(ByteBuffer prefix, Payload payload);
 
     /** Called when the queue can take more frames again. */
-    void readOn();
+    void resumeReading();
 
     /**
      * Called when a receiver starts waiting for a frame that still needs memory. Does not block.
      */
-    void demanded();
+    void onDemand();
 
     /** Called when a frame with a head of this size is taken from the queue. */
-    void received(int headBytes);
+    void onDequeued(int headBytes);
 
     void close();
   }
 
-  NettyChannel(Peer peer, Wire wire, Limits limits) {
+  NettyChannel(Peer peer, Backend backend, NetworkLimits limits) {
     this.peer = peer;
-    this.wire = wire;
+    this.backend = backend;
     this.limits = limits;
   }
 
@@ -78,12 +78,12 @@ final class NettyChannel implements Channel {
 
   @Override
   public Optional<X509Certificate> certificate() {
-    return Optional.of(wire.certificate());
+    return Optional.of(backend.certificate());
   }
 
   @Override
-  public String remote() {
-    return wire.remote();
+  public String remoteAddress() {
+    return backend.remoteAddress();
   }
 
   @Override
@@ -91,8 +91,8 @@ final class NettyChannel implements Channel {
     boolean handedOver = false;
     try {
       ByteBuffer prefix = FrameCodec.encodePrefix(frame);
-      awaitRoom(prefix.remaining() + (long) frame.payload().sizeBytes());
-      wire.write(prefix, frame.payload());
+      awaitSpace(prefix.remaining() + (long) frame.payload().sizeBytes());
+      backend.write(prefix, frame.payload());
       handedOver = true;
     } catch (RejectedExecutionException networkIsClosed) {
       throw new ChannelClosedException("the network is closed", networkIsClosed);
@@ -101,10 +101,10 @@ final class NettyChannel implements Channel {
     }
   }
 
-  private void awaitRoom(long bytes) throws IOException, InterruptedException {
-    try (var _ = lock.holdInterruptibly()) {
-      while (over.isEmpty() && sendingBytes >= limits.sendingBytes()) drained.await();
-      if (over.isPresent()) throw new ChannelClosedException(over.get());
+  private void awaitSpace(long bytes) throws IOException, InterruptedException {
+    try (var _ = lock.acquireInterruptibly()) {
+      while (closeReason.isEmpty() && sendingBytes >= limits.sendingBytes()) drained.await();
+      if (closeReason.isPresent()) throw new ChannelClosedException(closeReason.get());
       sendingBytes += bytes;
     }
   }
@@ -112,25 +112,25 @@ final class NettyChannel implements Channel {
   @Override
   public Frame receive() throws IOException, InterruptedException {
     ReceivedFrame next;
-    boolean roomAgain;
-    try (var _ = lock.holdInterruptibly()) {
+    boolean spaceAgain;
+    try (var _ = lock.acquireInterruptibly()) {
       awaitFrame();
-      if (queue.isEmpty()) throw new ChannelClosedException(over.orElseThrow());
+      if (queue.isEmpty()) throw new ChannelClosedException(closeReason.orElseThrow());
       next = queue.remove();
       boolean wasFull = isFull();
-      queuedBytes -= next.bytes();
-      roomAgain = wasFull && !isFull();
+      queuedBytes -= next.sizeBytes();
+      spaceAgain = wasFull && !isFull();
     }
-    wire.received(next.headBytes());
-    if (roomAgain) wire.readOn();
+    backend.onDequeued(next.headBytes());
+    if (spaceAgain) backend.resumeReading();
     return next.frame();
   }
 
   private void awaitFrame() throws InterruptedException {
     receiverWaits = true;
     try {
-      while (over.isEmpty() && queue.isEmpty()) {
-        if (reportDemand) wire.demanded();
+      while (closeReason.isEmpty() && queue.isEmpty()) {
+        if (reportDemand) backend.onDemand();
         reportDemand = false;
         arrived.await();
       }
@@ -141,54 +141,56 @@ final class NettyChannel implements Channel {
 
   @Override
   public void close() {
-    end("closed locally");
-    discardArrivals();
-    wire.close();
+    markClosed("closed locally");
+    discardReceived();
+    backend.close();
   }
 
-  private void discardArrivals() {
+  private void discardReceived() {
     ArrayDeque<ReceivedFrame> left;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       left = new ArrayDeque<>(queue);
       queue.clear();
       queuedBytes = 0;
     }
-    left.forEach(arrival -> arrival.frame().payload().close());
+    left.forEach(received -> received.frame().payload().close());
   }
 
   // ---- called by the event loop
 
   /** Adds a received frame. If the channel has ended, the frame is dropped. */
-  void offer(ReceivedFrame arrival) {
-    try (var _ = lock.hold()) {
-      if (over.isEmpty()) {
-        queue.add(arrival);
-        queuedBytes += arrival.bytes();
+  void offer(ReceivedFrame received) {
+    try (var _ = lock.acquire()) {
+      if (closeReason.isEmpty()) {
+        queue.add(received);
+        queuedBytes += received.sizeBytes();
         arrived.signal();
         return;
       }
     }
-    arrival.frame().payload().close();
+    received.frame().payload().close();
   }
 
   /** Whether a receiver is waiting for the next frame. If not, that frame counts as read-ahead. */
-  boolean isDemanded() {
-    try (var _ = lock.hold()) {
+  boolean hasWaitingReceiver() {
+    try (var _ = lock.acquire()) {
       return receiverWaits && queue.isEmpty();
     }
   }
 
-  /** Calls {@link Wire#demanded} once, as soon as {@link #isDemanded} is true. */
+  /** Calls {@link Backend#onDemand} once, as soon as {@link #hasWaitingReceiver} is true. */
   void reportDemand() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       reportDemand = !(receiverWaits && queue.isEmpty());
-      if (!reportDemand) wire.demanded();
+      if (!reportDemand) backend.onDemand();
     }
   }
 
-  /** Whether the queue is full. If so, reading pauses until {@link Wire#readOn} is called. */
-  boolean full() {
-    try (var _ = lock.hold()) {
+  /**
+   * Whether the queue is full. If so, reading pauses until {@link Backend#resumeReading} is called.
+   */
+  boolean isQueueFull() {
+    try (var _ = lock.acquire()) {
       return isFull();
     }
   }
@@ -198,17 +200,17 @@ final class NettyChannel implements Channel {
   }
 
   /** Reports bytes that the socket has accepted or that were lost with the connection. */
-  void left(long bytes) {
-    try (var _ = lock.hold()) {
+  void onWritten(long bytes) {
+    try (var _ = lock.acquire()) {
       sendingBytes -= bytes;
       if (sendingBytes < limits.sendingBytes()) drained.signalAll();
     }
   }
 
   /** Ends the channel: no more frames can be received or sent. The first reason is kept. */
-  void end(String reason) {
-    try (var _ = lock.hold()) {
-      if (over.isEmpty()) over = Optional.of(reason);
+  void markClosed(String reason) {
+    try (var _ = lock.acquire()) {
+      if (closeReason.isEmpty()) closeReason = Optional.of(reason);
       arrived.signalAll();
       drained.signalAll();
     }

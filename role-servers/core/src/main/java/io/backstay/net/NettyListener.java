@@ -1,7 +1,7 @@
 package io.backstay.net;
 
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Network;
@@ -15,29 +15,30 @@ import org.slf4j.LoggerFactory;
 final class NettyListener implements Network.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(NettyListener.class);
 
-  private final Limits limits;
-  private final Newcomers<io.netty.channel.Channel> newcomers;
-  private final MemberConnections<NettyChannel> members;
-  private final LimitedLog refusals;
-  private final Guard lock = new Guard();
+  private final NetworkLimits limits;
+  private final PendingConnections<io.netty.channel.Channel> pending;
+  private final PeerConnectionLimiter<NettyChannel> members;
+  private final RateLimitedLogger rejectionLog;
+  private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private final ArrayDeque<NettyChannel> waiting = new ArrayDeque<>();
   private volatile Runnable unbind = () -> {};
   private volatile String address = "";
   private boolean closed;
 
-  NettyListener(Limits limits, Time time) {
+  NettyListener(NetworkLimits limits, Env env) {
     this.limits = limits;
-    this.newcomers =
-        new Newcomers<>(limits.connections(), io.netty.channel.Channel::close, LOG, time);
-    this.members = new MemberConnections<>(limits.connections());
-    this.refusals = new LimitedLog(LOG, LimitedLog.LINES, time);
+    this.pending =
+        new PendingConnections<>(
+            limits.connectionsMax(), io.netty.channel.Channel::close, LOG, env);
+    this.members = new PeerConnectionLimiter<>(limits.connectionsMax());
+    this.rejectionLog = new RateLimitedLogger(LOG, RateLimitedLogger.LINES, env);
   }
 
   /**
    * @param unbind stops accepting connections
    */
-  void bound(String to, Runnable unbind) {
+  void onBound(String to, Runnable unbind) {
     this.address = to;
     this.unbind = unbind;
   }
@@ -49,7 +50,7 @@ final class NettyListener implements Network.Listener {
 
   @Override
   public Channel accept() throws ChannelClosedException, InterruptedException {
-    try (var _ = lock.holdInterruptibly()) {
+    try (var _ = lock.acquireInterruptibly()) {
       while (!closed && waiting.isEmpty()) changed.await();
       if (closed)
         throw new ChannelClosedException("nothing is listening on " + address + " any more");
@@ -58,23 +59,23 @@ final class NettyListener implements Network.Listener {
   }
 
   /** Called for an accepted socket. */
-  Handshake.Outcome taken(io.netty.channel.Channel socket) {
-    newcomers.add(socket);
-    return new Accepting(socket);
+  HandshakeHandler.Callback onAccepted(io.netty.channel.Channel socket) {
+    pending.add(socket);
+    return new AcceptCallback(socket);
   }
 
-  private final class Accepting implements Handshake.Outcome {
+  private final class AcceptCallback implements HandshakeHandler.Callback {
     private final io.netty.channel.Channel socket;
     private final String from;
 
-    Accepting(io.netty.channel.Channel socket) {
+    AcceptCallback(io.netty.channel.Channel socket) {
       this.socket = socket;
-      this.from = HostPort.text(socket.remoteAddress());
+      this.from = HostPort.format(socket.remoteAddress());
     }
 
     @Override
-    public void opened(NettyChannel channel) {
-      newcomers.remove(socket);
+    public void onSuccess(NettyChannel channel) {
+      pending.remove(socket);
       String member = channel.peer().name();
       Optional<NettyChannel> excess = members.add(member, channel);
       socket.closeFuture().addListener(gone -> members.remove(member, channel));
@@ -82,28 +83,29 @@ final class NettyListener implements Network.Listener {
           close(
               one,
               "this peer has the most connections, and the total exceeds %d"
-                  .formatted(limits.connections())));
-      if (excess.filter(channel::equals).isPresent() || admitted(channel)) return;
+                  .formatted(limits.connectionsMax())));
+      if (excess.filter(channel::equals).isPresent() || tryAdmit(channel)) return;
       close(
-          channel, "%d other connections are waiting to be accepted".formatted(limits.accepted()));
+          channel,
+          "%d other connections are waiting to be accepted".formatted(limits.acceptedMax()));
     }
 
     @Override
-    public void failed(String reason) {
+    public void onFailure(String reason) {
       // A connection evicted to make space for others is counted but not logged.
-      if (newcomers.remove(socket)) newcomers.refused("connection from " + from, reason);
+      if (pending.remove(socket)) pending.logRejection("connection from " + from, reason);
     }
 
     private void close(NettyChannel channel, String reason) {
-      refusals.warn(
+      rejectionLog.warn(
           "connection with %s closed: %s at %s".formatted(channel.peer().name(), reason, address));
       channel.close();
     }
   }
 
-  private boolean admitted(NettyChannel channel) {
-    try (var _ = lock.hold()) {
-      if (closed || waiting.size() >= limits.accepted()) return false;
+  private boolean tryAdmit(NettyChannel channel) {
+    try (var _ = lock.acquire()) {
+      if (closed || waiting.size() >= limits.acceptedMax()) return false;
       waiting.add(channel);
       changed.signal();
       return true;
@@ -113,7 +115,7 @@ final class NettyListener implements Network.Listener {
   @Override
   public void close() {
     ArrayDeque<NettyChannel> left;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       closed = true;
       left = new ArrayDeque<>(waiting);
       waiting.clear();

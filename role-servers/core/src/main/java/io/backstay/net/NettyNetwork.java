@@ -1,10 +1,10 @@
 package io.backstay.net;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.FrameCodec;
 import io.backstay.wire.Network;
-import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.NotListeningException;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
@@ -32,33 +32,33 @@ import java.util.function.Supplier;
  */
 public final class NettyNetwork implements Network, AutoCloseable {
   private final String group;
-  private final TlsContexts tls;
-  private final Time time;
-  private final Limits limits;
-  private final PayloadMemory memory;
-  private final Connection.Quotas quotas;
-  private final Transport transport;
+  private final TlsHandlerFactory tls;
+  private final Env env;
+  private final NetworkLimits limits;
+  private final PayloadAllocator memory;
+  private final ConnectionHandler.Quotas quotas;
+  private final NettyTransport transport;
   private final ChannelGroup sockets;
 
   /**
    * @throws IOException naming the missing or invalid credentials file
    */
-  public NettyNetwork(Credentials credentials, Time time) throws IOException {
-    this(credentials, time, Limits.DEFAULT);
+  public NettyNetwork(TlsCredentials credentials, Env env) throws IOException {
+    this(credentials, env, NetworkLimits.DEFAULT);
   }
 
-  NettyNetwork(Credentials credentials, Time time, Limits limits) throws IOException {
+  NettyNetwork(TlsCredentials credentials, Env env, NetworkLimits limits) throws IOException {
     this.group = credentials.group();
-    this.tls = new TlsContexts(credentials);
-    this.time = time;
+    this.tls = new TlsHandlerFactory(credentials);
+    this.env = env;
     this.limits = limits;
-    this.memory = new PayloadMemory(limits.payloadBytes());
+    this.memory = new PayloadAllocator(limits.payloadBytes());
     this.quotas =
-        new Connection.Quotas(
-            new MemberQuota(FrameCodec.HEAD_BYTES_MAX),
-            new MemberQuota(limits.payloadBytes() / 4 * 3));
-    this.transport = new Transport();
-    this.sockets = new DefaultChannelGroup(transport.loops().next(), true);
+        new ConnectionHandler.Quotas(
+            new PeerMemoryQuota(FrameCodec.HEAD_BYTES_MAX),
+            new PeerMemoryQuota(limits.payloadBytes() / 4 * 3));
+    this.transport = new NettyTransport();
+    this.sockets = new DefaultChannelGroup(transport.eventLoops().next(), true);
   }
 
   /**
@@ -66,8 +66,8 @@ public final class NettyNetwork implements Network, AutoCloseable {
    * in parallel with other work.
    */
   public static void preload() {
-    TlsContexts.preload();
-    new Transport().close();
+    TlsHandlerFactory.preload();
+    new NettyTransport().close();
   }
 
   /** The certificate for new connections. Renewals take effect without a restart. */
@@ -76,29 +76,33 @@ public final class NettyNetwork implements Network, AutoCloseable {
   }
 
   /** Number of received payloads that are not closed yet. */
-  public int payloadBuffersTaken() {
-    return memory.buffersTaken();
+  public int payloadBuffersInUse() {
+    return memory.buffersInUse();
   }
 
   /** Bytes in socket and TLS buffers. Zero after the network is closed. */
-  long socketBuffersTaken() {
-    return transport.buffersTaken();
+  long socketBuffersInUse() {
+    return transport.buffersInUse();
   }
 
   @Override
   public Channel connect(String address) throws IOException {
-    InetSocketAddress target = resolved(address);
+    InetSocketAddress target = resolve(address);
     CompletableFuture<NettyChannel> opened = new CompletableFuture<>();
-    Pipeline pipeline = new Pipeline(tls::forClient, socket -> new Connecting(opened));
+    PipelineInitializer pipeline =
+        new PipelineInitializer(tls::forClient, socket -> new ConnectCallback(opened));
     ChannelFuture connecting =
-        transport.client(limits.connect().toMillis()).handler(pipeline).connect(target);
+        transport
+            .clientBootstrap(limits.connectTimeout().toMillis())
+            .handler(pipeline)
+            .connect(target);
     connecting.addListener(done -> {
       if (!done.isSuccess()) opened.completeExceptionally(done.cause());
     });
     try {
       return opened.get();
     } catch (ExecutionException e) {
-      throw notConnected(address, e.getCause());
+      throw connectError(address, e.getCause());
     } catch (InterruptedException e) {
       // If the connection still succeeds, the Connecting handler finds the promise cancelled and
       // closes the connection.
@@ -109,22 +113,22 @@ public final class NettyNetwork implements Network, AutoCloseable {
     }
   }
 
-  private static ConnectException notConnected(String address, Throwable cause) {
-    String message = "cannot connect to " + address + ": " + DisconnectReason.of(cause);
+  private static ConnectException connectError(String address, Throwable cause) {
+    String message = "cannot connect to " + address + ": " + DisconnectReason.describe(cause);
     boolean isRefused =
         cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
     ConnectException failure =
-        isRefused ? new NobodyListensException(message) : new ConnectException(message);
+        isRefused ? new NotListeningException(message) : new ConnectException(message);
     failure.initCause(cause);
     return failure;
   }
 
   @Override
   public Listener listen(String address) throws IOException {
-    NettyListener listener = new NettyListener(limits, time);
-    Pipeline pipeline = new Pipeline(tls::forServer, listener::taken);
-    io.netty.channel.Channel bound = bound(address, pipeline);
-    listener.bound(local(bound), () -> bound.close().awaitUninterruptibly());
+    NettyListener listener = new NettyListener(limits, env);
+    PipelineInitializer pipeline = new PipelineInitializer(tls::forServer, listener::onAccepted);
+    io.netty.channel.Channel bound = bind(address, pipeline);
+    listener.onBound(localAddress(bound), () -> bound.close().awaitUninterruptibly());
     return listener;
   }
 
@@ -133,22 +137,26 @@ public final class NettyNetwork implements Network, AutoCloseable {
    *
    * @param pages by path, such as "/health"
    */
-  public PageServer servePages(String address, Map<String, Supplier<PageServer.Page>> pages)
+  public HttpPageServer servePages(String address, Map<String, Supplier<HttpPageServer.Page>> pages)
       throws IOException {
-    PageServer server = new PageServer(pages, time);
-    io.netty.channel.Channel bound = bound(address, server.accepting());
-    server.bound(local(bound), () -> bound.close().awaitUninterruptibly());
+    HttpPageServer server = new HttpPageServer(pages, env);
+    io.netty.channel.Channel bound = bind(address, server.channelInitializer());
+    server.onBound(localAddress(bound), () -> bound.close().awaitUninterruptibly());
     return server;
   }
 
-  private io.netty.channel.Channel bound(
+  private io.netty.channel.Channel bind(
       String address, ChannelInitializer<io.netty.channel.Channel> accepting) throws IOException {
     ChannelFuture bound =
-        transport.server().childHandler(accepting).bind(resolved(address)).awaitUninterruptibly();
+        transport
+            .serverBootstrap()
+            .childHandler(accepting)
+            .bind(resolve(address))
+            .awaitUninterruptibly();
     if (!bound.isSuccess()) {
       BindException failure =
           new BindException(
-              "cannot listen on " + address + ": " + DisconnectReason.of(bound.cause()));
+              "cannot listen on " + address + ": " + DisconnectReason.describe(bound.cause()));
       failure.initCause(bound.cause());
       throw failure;
     }
@@ -156,11 +164,11 @@ public final class NettyNetwork implements Network, AutoCloseable {
     return bound.channel();
   }
 
-  private static String local(io.netty.channel.Channel bound) {
+  private static String localAddress(io.netty.channel.Channel bound) {
     return HostPort.of((InetSocketAddress) bound.localAddress()).toString();
   }
 
-  private static InetSocketAddress resolved(String address) throws IOException {
+  private static InetSocketAddress resolve(String address) throws IOException {
     HostPort target = HostPort.parse(address);
     InetSocketAddress resolved = new InetSocketAddress(target.host(), target.port());
     if (resolved.isUnresolved()) {
@@ -173,7 +181,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
   @Override
   public void close() {
     for (io.netty.channel.Channel socket : sockets) {
-      Connection connection = socket.pipeline().get(Connection.class);
+      ConnectionHandler connection = socket.pipeline().get(ConnectionHandler.class);
       if (connection != null) connection.channel().close();
     }
     sockets.close().awaitUninterruptibly();
@@ -182,13 +190,13 @@ public final class NettyNetwork implements Network, AutoCloseable {
   }
 
   /** Installs the TLS and handshake handlers on each client or server socket. */
-  private final class Pipeline extends ChannelInitializer<io.netty.channel.Channel> {
+  private final class PipelineInitializer extends ChannelInitializer<io.netty.channel.Channel> {
     private final Function<ByteBufAllocator, SslHandler> side;
-    private final Function<io.netty.channel.Channel, Handshake.Outcome> outcome;
+    private final Function<io.netty.channel.Channel, HandshakeHandler.Callback> outcome;
 
-    Pipeline(
+    PipelineInitializer(
         Function<ByteBufAllocator, SslHandler> side,
-        Function<io.netty.channel.Channel, Handshake.Outcome> outcome) {
+        Function<io.netty.channel.Channel, HandshakeHandler.Callback> outcome) {
       this.side = side;
       this.outcome = outcome;
     }
@@ -201,23 +209,24 @@ public final class NettyNetwork implements Network, AutoCloseable {
           .addLast("tls", side.apply(socket.alloc()))
           .addLast(
               "handshake",
-              new Handshake(
+              new HandshakeHandler(
                   group,
                   (peer, certificate) ->
-                      new Connection(socket, peer, certificate, memory, quotas, limits, time),
+                      new ConnectionHandler(socket, peer, certificate, memory, quotas, limits, env),
                   outcome.apply(socket)));
     }
   }
 
-  private record Connecting(CompletableFuture<NettyChannel> opened) implements Handshake.Outcome {
+  private record ConnectCallback(CompletableFuture<NettyChannel> onSuccess)
+      implements HandshakeHandler.Callback {
     @Override
-    public void opened(NettyChannel channel) {
-      if (!opened.complete(channel)) channel.close();
+    public void onSuccess(NettyChannel channel) {
+      if (!onSuccess.complete(channel)) channel.close();
     }
 
     @Override
-    public void failed(String reason) {
-      opened.completeExceptionally(new IOException(reason));
+    public void onFailure(String reason) {
+      onSuccess.completeExceptionally(new IOException(reason));
     }
   }
 }

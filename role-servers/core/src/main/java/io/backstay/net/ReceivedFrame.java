@@ -9,7 +9,7 @@ import io.backstay.wire.Frame;
  */
 record ReceivedFrame(Frame frame, int headBytes) {
   /** The frame's size in memory while it is queued. */
-  long bytes() {
+  long sizeBytes() {
     return headBytes + (long) frame.payload().sizeBytes();
   }
 }

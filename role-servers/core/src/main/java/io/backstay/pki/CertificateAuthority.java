@@ -1,12 +1,12 @@
 package io.backstay.pki;
 
-import io.backstay.authority.Authority;
+import io.backstay.authority.CertificateSubject;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
-import io.backstay.authority.Subject;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -68,19 +68,15 @@ public final class CertificateAuthority {
   private final X509Certificate certificate;
   private final PrivateKey key;
   private final CertificateFiles files;
-  private final Time time;
+  private final Env env;
 
   private CertificateAuthority(
-      String group,
-      X509Certificate certificate,
-      PrivateKey key,
-      CertificateFiles files,
-      Time time) {
+      String group, X509Certificate certificate, PrivateKey key, CertificateFiles files, Env env) {
     this.group = group;
     this.certificate = certificate;
     this.key = key;
     this.files = files;
-    this.time = time;
+    this.env = env;
   }
 
   /**
@@ -89,11 +85,11 @@ public final class CertificateAuthority {
    *
    * @throws FileAlreadyExistsException if a CA already exists
    */
-  public static CertificateAuthority create(Path directory, String group, Time time)
+  public static CertificateAuthority create(Path directory, String group, Env env)
       throws IOException {
-    Names.require("group", group);
+    Names.requireValid("group", group);
     Files.createDirectories(directory);
-    CertificateFiles files = CertificateFiles.named("ca", directory);
+    CertificateFiles files = CertificateFiles.of("ca", directory);
     if (Files.exists(files.certificate())) {
       throw new FileAlreadyExistsException(
           files.certificate().toString(),
@@ -103,12 +99,12 @@ public final class CertificateAuthority {
     KeyPair pair = ecKey();
     X509Certificate certificate =
         CertificateTemplate.ofAuthority(group, pair.getPublic())
-            .selfSigned(pair.getPrivate(), from(time.now()), until(time.now(), CA_VALIDITY));
+            .selfSigned(pair.getPrivate(), notBefore(env.now()), notAfter(env.now(), CA_VALIDITY));
     // Write the key first: the certificate marks the CA as existing, and a CA must always have its
     // key.
-    CertificateFiles.publish(files.key(), Pem.of(pair.getPrivate()));
-    CertificateFiles.publish(files.certificate(), Pem.of(certificate));
-    return new CertificateAuthority(group, certificate, pair.getPrivate(), files, time);
+    CertificateFiles.writeAtomically(files.key(), Pem.encode(pair.getPrivate()));
+    CertificateFiles.writeAtomically(files.certificate(), Pem.encode(certificate));
+    return new CertificateAuthority(group, certificate, pair.getPrivate(), files, env);
   }
 
   /**
@@ -116,9 +112,9 @@ public final class CertificateAuthority {
    *
    * @throws IOException if there is no CA, or if the CA belongs to another group
    */
-  public static CertificateAuthority open(Path directory, String group, Time time)
+  public static CertificateAuthority open(Path directory, String group, Env env)
       throws IOException {
-    CertificateFiles files = CertificateFiles.named("ca", directory);
+    CertificateFiles files = CertificateFiles.of("ca", directory);
     X509Certificate certificate = read(files.certificate());
     X500Name expected = CertificateTemplate.authorityName(group);
     X500Name found = X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
@@ -127,19 +123,19 @@ public final class CertificateAuthority {
           "%s contains CA '%s' instead of '%s'; the directory belongs to another group"
               .formatted(files.certificate(), found, expected));
     }
-    PrivateKey key = Pem.privateKey(Files.readAllBytes(files.key()), files.key().toString());
-    if (!isOf(key, certificate))
+    PrivateKey key = Pem.parsePrivateKey(Files.readAllBytes(files.key()), files.key().toString());
+    if (!matchesCertificate(key, certificate))
       throw new IOException(
           "the key in %s does not match %s".formatted(files.key(), files.certificate()));
-    return new CertificateAuthority(group, certificate, key, files, time);
+    return new CertificateAuthority(group, certificate, key, files, env);
   }
 
   /** Opens the CA in the directory, or creates it if there is none. */
-  public static CertificateAuthority openOrCreate(Path directory, String group, Time time)
+  public static CertificateAuthority openOrCreate(Path directory, String group, Env env)
       throws IOException {
     return Files.exists(directory.resolve("ca.crt"))
-        ? open(directory, group, time)
-        : create(directory, group, time);
+        ? open(directory, group, env)
+        : create(directory, group, env);
   }
 
   public X509Certificate certificate() {
@@ -164,13 +160,13 @@ public final class CertificateAuthority {
     KeyPair pair = ecKey();
     CertificateTemplate template =
         CertificateTemplate.ofTls(new Peer(group, name, role), pair.getPublic(), names);
-    return write(CertificateFiles.named(name, directory), template, pair);
+    return write(CertificateFiles.of(name, directory), template, pair);
   }
 
   /**
    * Creates a TLS certificate like {@link #issue}, but for a key held by another host.
    *
-   * @param key the public key, checked by {@link CertificateRequest#key}
+   * @param key the public key, checked by {@link CertificateRequest#publicKey}
    */
   public X509Certificate certify(String name, Role role, PublicKey key, String... hosts)
       throws IOException {
@@ -192,29 +188,31 @@ public final class CertificateAuthority {
     KeyPair pair = signingKey();
     CertificateTemplate template =
         CertificateTemplate.ofSigning(new Peer(group, name, role), pair.getPublic());
-    return write(CertificateFiles.named(name + SIGNING_SUFFIX, directory), template, pair);
+    return write(CertificateFiles.of(name + SIGNING_SUFFIX, directory), template, pair);
   }
 
   /**
    * Creates a new key and a certificate that limits an NBD client to these volumes. This client's
    * existing files are replaced.
    *
-   * @param volumes maps each volume's name to its {@link io.backstay.model.ProtectionRecord#born}
+   * @param volumes maps each volume's name to its {@link
+   *     io.backstay.model.VolumeRecord#createdVersion}
    * @param life the certificate's lifetime; the certificate cannot be revoked
    * @throws FileAlreadyExistsException if one of the files exists and does not belong to this
    *     client
    */
   public X509Certificate issueClient(
-      String name, Map<String, Long> volumes, Period life, ClientFiles to) throws IOException {
-    Subject client = new Subject(new Peer(group, name, Role.CLIENT), volumes);
+      String name, Map<String, Long> volumes, Period life, NbdClientTlsFiles to)
+      throws IOException {
+    CertificateSubject client = new CertificateSubject(new Peer(group, name, Role.CLIENT), volumes);
     to.requireReplaceable(this, client.peer());
     if (!Files.exists(to.directory())) Files.createDirectories(to.directory(), OWNER_ONLY);
     KeyPair pair = ecKey();
     X509Certificate issued = issue(CertificateTemplate.ofClient(client, pair.getPublic()), life);
     // Keep this order, so that a retry is accepted after a crash at any step.
-    CertificateFiles.publish(to.ca(), Pem.of(certificate));
-    CertificateFiles.publish(to.certificate(), Pem.of(issued));
-    CertificateFiles.publish(to.key(), Pem.of(pair.getPrivate()));
+    CertificateFiles.writeAtomically(to.ca(), Pem.encode(certificate));
+    CertificateFiles.writeAtomically(to.certificate(), Pem.encode(issued));
+    CertificateFiles.writeAtomically(to.key(), Pem.encode(pair.getPrivate()));
     return issued;
   }
 
@@ -222,8 +220,8 @@ public final class CertificateAuthority {
       throws IOException {
     Files.createDirectories(to.key().toAbsolutePath().getParent());
     X509Certificate issued = issue(template);
-    CertificateFiles.publish(to.key(), Pem.of(pair.getPrivate()));
-    CertificateFiles.publish(to.certificate(), Pem.of(issued));
+    CertificateFiles.writeAtomically(to.key(), Pem.encode(pair.getPrivate()));
+    CertificateFiles.writeAtomically(to.certificate(), Pem.encode(issued));
     return to;
   }
 
@@ -237,26 +235,27 @@ public final class CertificateAuthority {
    * @return whether the certificate was renewed
    * @throws IOException if this CA did not issue the certificate in the file
    */
-  public boolean renewIfHalfOver(Path certificateFile, String... hosts) throws IOException {
+  public boolean renewIfDue(Path certificateFile, String... hosts) throws IOException {
     X509Certificate old = read(certificateFile);
-    checkOurs(old, certificateFile);
-    Optional<X509Certificate> next = next(old, hosts);
-    if (next.isPresent()) CertificateFiles.publish(certificateFile, Pem.of(next.get()));
+    requireIssuedHere(old, certificateFile);
+    Optional<X509Certificate> next = reissueIfDue(old, hosts);
+    if (next.isPresent()) CertificateFiles.writeAtomically(certificateFile, Pem.encode(next.get()));
     return next.isPresent();
   }
 
   /**
-   * Issues the certificate that replaces this one, as in {@link #renewIfHalfOver}. Also used when a
+   * Issues the certificate that replaces this one, as in {@link #renewIfDue}. Also used when a
    * server on another host presents its certificate (rule N5).
    *
    * @return empty if less than half of the old certificate's lifetime has passed
    */
-  public Optional<X509Certificate> next(X509Certificate old, String... hosts) throws IOException {
+  public Optional<X509Certificate> reissueIfDue(X509Certificate old, String... hosts)
+      throws IOException {
     Instant begin = old.getNotBefore().toInstant();
     Duration life = Duration.between(begin, old.getNotAfter().toInstant());
-    CertificateTemplate like = CertificateTemplate.like(old);
-    CertificateTemplate wanted = like.reachedAt(List.of(hosts));
-    return wanted.equals(like) && time.now().isBefore(begin.plus(life.dividedBy(2)))
+    CertificateTemplate like = CertificateTemplate.from(old);
+    CertificateTemplate wanted = like.withHosts(List.of(hosts));
+    return wanted.equals(like) && env.now().isBefore(begin.plus(life.dividedBy(2)))
         ? Optional.empty()
         : Optional.of(issue(wanted));
   }
@@ -274,23 +273,23 @@ public final class CertificateAuthority {
     Path keyFile = certificateFile.resolveSibling(base + ".key");
     try {
       X509Certificate issued = read(certificateFile);
-      checkOurs(issued, certificateFile);
-      PrivateKey key = Pem.privateKey(Files.readAllBytes(keyFile), keyFile.toString());
-      return PeerUri.peer(issued).name().equals(name) && belongs(key, issued.getPublicKey());
+      requireIssuedHere(issued, certificateFile);
+      PrivateKey key = Pem.parsePrivateKey(Files.readAllBytes(keyFile), keyFile.toString());
+      return PeerUri.peer(issued).name().equals(name) && isKeyPair(key, issued.getPublicKey());
     } catch (IOException | GeneralSecurityException e) {
       return false;
     }
   }
 
-  private static boolean isOf(PrivateKey key, X509Certificate certificate) {
+  private static boolean matchesCertificate(PrivateKey key, X509Certificate certificate) {
     try {
-      return belongs(key, certificate.getPublicKey());
+      return isKeyPair(key, certificate.getPublicKey());
     } catch (GeneralSecurityException e) {
       return false; // the keys have different types
     }
   }
 
-  private static boolean belongs(PrivateKey key, PublicKey open) throws GeneralSecurityException {
+  private static boolean isKeyPair(PrivateKey key, PublicKey open) throws GeneralSecurityException {
     String algorithm = key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "Ed25519";
     Signature signature = Signature.getInstance(algorithm);
     signature.initSign(key);
@@ -299,7 +298,7 @@ public final class CertificateAuthority {
     return signature.verify(signed);
   }
 
-  void checkOurs(X509Certificate issued, Path file) throws IOException {
+  void requireIssuedHere(X509Certificate issued, Path file) throws IOException {
     try {
       issued.verify(certificate.getPublicKey());
       Peer peer = PeerUri.peer(issued);
@@ -322,8 +321,8 @@ public final class CertificateAuthority {
   }
 
   /** The verifier for this group's signatures. */
-  public Authority authority() {
-    return new Authority(group, certificate);
+  public SignatureVerifier verifier() {
+    return new SignatureVerifier(group, certificate);
   }
 
   private X509Certificate issue(CertificateTemplate template) throws IOException {
@@ -331,22 +330,22 @@ public final class CertificateAuthority {
   }
 
   private X509Certificate issue(CertificateTemplate template, Period life) throws IOException {
-    Instant now = time.now();
+    Instant now = env.now();
     Instant caEnd = certificate.getNotAfter().toInstant();
-    Instant end = until(now, life);
-    return template.issue(certificate, key, from(now), end.isBefore(caEnd) ? end : caEnd);
+    Instant end = notAfter(now, life);
+    return template.issue(certificate, key, notBefore(now), end.isBefore(caEnd) ? end : caEnd);
   }
 
-  private static Instant from(Instant now) {
+  private static Instant notBefore(Instant now) {
     return now.minus(CLOCK_SKEW);
   }
 
-  private static Instant until(Instant now, Period validity) {
+  private static Instant notAfter(Instant now, Period validity) {
     return now.atOffset(ZoneOffset.UTC).plus(validity).toInstant();
   }
 
   static X509Certificate read(Path file) throws IOException {
-    return Pem.certificate(Files.readAllBytes(file), file.toString());
+    return Pem.parseCertificate(Files.readAllBytes(file), file.toString());
   }
 
   static KeyPair ecKey() {

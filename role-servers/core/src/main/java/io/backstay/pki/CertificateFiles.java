@@ -2,10 +2,10 @@ package io.backstay.pki;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
-import io.backstay.device.SmallFile;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.device.AtomicFiles;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,19 +30,19 @@ public record CertificateFiles(Path certificate, Path key) {
   }
 
   /** The files {@code NAME.crt} and {@code NAME.key} in the directory. */
-  static CertificateFiles named(String name, Path directory) {
+  static CertificateFiles of(String name, Path directory) {
     return new CertificateFiles(
         directory.resolve(name + CERTIFICATE), directory.resolve(name + ".key"));
   }
 
   /** Reads a certificate from a directory that the server user can modify. Follows no link. */
   public static X509Certificate readCertificate(Path file) throws IOException {
-    return Pem.certificate(SmallFile.read(file), file.toString());
+    return Pem.parseCertificate(AtomicFiles.read(file), file.toString());
   }
 
   /** Like {@link #readCertificate}, for a private key. */
   public static PrivateKey readKey(Path file) throws IOException {
-    return Pem.privateKey(SmallFile.read(file), file.toString());
+    return Pem.parsePrivateKey(AtomicFiles.read(file), file.toString());
   }
 
   /**
@@ -51,30 +51,32 @@ public record CertificateFiles(Path certificate, Path key) {
    *
    * @param ca certificate of that CA
    * @param renewed PEM
-   * @throws RefusedException {@code bad-input} if the new certificate is not a valid replacement
+   * @throws BackstayException {@code bad-input} if the new certificate is not a valid replacement
    */
-  public static void renew(Path certificate, Path ca, byte[] renewed)
-      throws RefusedException, IOException {
-    X509Certificate old = Pem.certificate(Files.readAllBytes(certificate), certificate.toString());
-    X509Certificate next = Pem.certificate(renewed, "the renewed certificate");
+  public static void installRenewed(Path certificate, Path ca, byte[] renewed)
+      throws BackstayException, IOException {
+    X509Certificate old =
+        Pem.parseCertificate(Files.readAllBytes(certificate), certificate.toString());
+    X509Certificate next = Pem.parseCertificate(renewed, "the renewed certificate");
     try {
-      next.verify(Pem.certificate(Files.readAllBytes(ca), ca.toString()).getPublicKey());
+      next.verify(Pem.parseCertificate(Files.readAllBytes(ca), ca.toString()).getPublicKey());
       boolean isNext =
           next.getPublicKey().equals(old.getPublicKey())
               && PeerUri.peer(next).equals(PeerUri.peer(old))
               && next.getNotAfter().after(old.getNotAfter());
       if (!isNext)
-        throw notNext(old, "it was issued to %s".formatted(next.getSubjectX500Principal()));
+        throw invalidRenewalError(
+            old, "it was issued to %s".formatted(next.getSubjectX500Principal()));
     } catch (GeneralSecurityException e) {
-      throw notNext(old, e.getMessage());
+      throw invalidRenewalError(old, e.getMessage());
     }
-    publish(certificate, renewed);
+    writeAtomically(certificate, renewed);
   }
 
-  private static RefusedException notNext(X509Certificate old, String found) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.BAD_INPUT,
+  private static BackstayException invalidRenewalError(X509Certificate old, String found) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT,
                 "this certificate is not a valid replacement for the current one")
             .attempted("renew the certificate of %s".formatted(old.getSubjectX500Principal()))
             .found(found));
@@ -84,8 +86,8 @@ public record CertificateFiles(Path certificate, Path key) {
    * Replaces a file atomically: a crash leaves either the complete old file or the complete new
    * one. Certificates are world-readable; keys are readable only by their owner.
    */
-  public static void publish(Path file, byte[] content) throws IOException {
+  public static void writeAtomically(Path file, byte[] content) throws IOException {
     String mode = file.toString().endsWith(CERTIFICATE) ? "rw-r--r--" : "rw-------";
-    SmallFile.replace(file, content, PosixFilePermissions.fromString(mode));
+    AtomicFiles.replace(file, content, PosixFilePermissions.fromString(mode));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.pki;
 
-import io.backstay.authority.Authority;
 import io.backstay.authority.Pem;
+import io.backstay.authority.SignatureVerifier;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -41,8 +41,8 @@ public final class CertificateRequest {
   private static byte[] of(String server, Path directory, Supplier<KeyPair> keys)
       throws IOException {
     Path request = directory.resolve(server + ".csr");
-    Path key = CertificateFiles.named(server, directory).key();
-    if (isOurs(request) && Files.exists(key)) return Files.readAllBytes(request);
+    Path key = CertificateFiles.of(server, directory).key();
+    if (isOwnedByUser(request) && Files.exists(key)) return Files.readAllBytes(request);
     KeyPair pair = keys.get();
     byte[] made;
     try {
@@ -50,15 +50,16 @@ public final class CertificateRequest {
           new JcaPKCS10CertificationRequestBuilder(
                   CertificateTemplate.commonName(server), pair.getPublic())
               .build(
-                  new JcaContentSignerBuilder(Authority.signatureAlgorithm(pair.getPublic()))
+                  new JcaContentSignerBuilder(
+                          SignatureVerifier.signatureAlgorithm(pair.getPublic()))
                       .build(pair.getPrivate()))
               .getEncoded();
     } catch (OperatorCreationException | GeneralSecurityException e) {
       throw new IOException("could not create a certificate request: " + e, e);
     }
     Files.deleteIfExists(request); // the old request's key may have been lost
-    CertificateFiles.publish(key, Pem.of(pair.getPrivate()));
-    CertificateFiles.publish(request, made);
+    CertificateFiles.writeAtomically(key, Pem.encode(pair.getPrivate()));
+    CertificateFiles.writeAtomically(request, made);
     return made;
   }
 
@@ -66,7 +67,7 @@ public final class CertificateRequest {
    * Whether this process's user owns the request. The servers' account can create files in the same
    * directory, so an attacker with that account could plant a known key (rule N11).
    */
-  private static boolean isOurs(Path request) throws IOException {
+  private static boolean isOwnedByUser(Path request) throws IOException {
     return Files.isRegularFile(request, LinkOption.NOFOLLOW_LINKS)
         && Files.getOwner(request, LinkOption.NOFOLLOW_LINKS)
             .equals(Files.getOwner(Path.of("/proc/self")));
@@ -79,7 +80,7 @@ public final class CertificateRequest {
    * @throws IOException if this is not a request, or if it was not signed with the key that it
    *     contains
    */
-  public static PublicKey key(byte[] request) throws IOException {
+  public static PublicKey publicKey(byte[] request) throws IOException {
     try {
       JcaPKCS10CertificationRequest read = new JcaPKCS10CertificationRequest(request);
       PublicKey key = read.getPublicKey();

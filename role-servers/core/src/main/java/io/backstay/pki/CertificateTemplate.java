@@ -1,6 +1,6 @@
 package io.backstay.pki;
 
-import io.backstay.authority.Subject;
+import io.backstay.authority.CertificateSubject;
 import io.backstay.model.Role;
 import io.backstay.wire.Peer;
 import java.io.IOException;
@@ -62,11 +62,11 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   static CertificateTemplate ofTls(Peer peer, PublicKey key, List<String> hosts)
       throws IOException {
     KeyPurposeId[] purposes = {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
-    return of(new Subject(peer, Map.of()), key, new ExtendedKeyUsage(purposes), hosts);
+    return of(new CertificateSubject(peer, Map.of()), key, new ExtendedKeyUsage(purposes), hosts);
   }
 
   /** The template for an NBD client, whose certificate is never valid for a server. */
-  static CertificateTemplate ofClient(Subject client, PublicKey key) throws IOException {
+  static CertificateTemplate ofClient(CertificateSubject client, PublicKey key) throws IOException {
     return of(client, key, new ExtendedKeyUsage(KeyPurposeId.id_kp_clientAuth), List.of());
   }
 
@@ -74,14 +74,14 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
     if (peer.role() != Role.CATALOG && peer.role() != Role.OPERATOR) {
       throw new IllegalArgumentException(
           "%s is a %s: only a catalog or an operator can sign"
-              .formatted(peer.name(), peer.role().word()));
+              .formatted(peer.name(), peer.role().externalName()));
     }
     ExtendedKeyUsage purpose = new ExtendedKeyUsage(KeyPurposeId.id_kp_codeSigning);
-    return of(new Subject(peer, Map.of()), key, purpose, List.of());
+    return of(new CertificateSubject(peer, Map.of()), key, purpose, List.of());
   }
 
   private static CertificateTemplate of(
-      Subject subject, PublicKey key, ExtendedKeyUsage purposes, List<String> hosts)
+      CertificateSubject subject, PublicKey key, ExtendedKeyUsage purposes, List<String> hosts)
       throws IOException {
     List<GeneralName> names = new ArrayList<>();
     for (String uri : subject.uris()) {
@@ -111,7 +111,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   }
 
   /** Returns this template if it already names these hosts, or else a copy that includes them. */
-  CertificateTemplate reachedAt(List<String> hosts) throws IOException {
+  CertificateTemplate withHosts(List<String> hosts) throws IOException {
     Extension old =
         extensions.stream()
             .filter(one -> one.getExtnId().equals(Extension.subjectAlternativeName))
@@ -128,7 +128,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   }
 
   /** The template of an existing certificate made by {@link #ofTls} or {@link #ofSigning}. */
-  static CertificateTemplate like(X509Certificate old) throws IOException {
+  static CertificateTemplate from(X509Certificate old) throws IOException {
     try {
       JcaX509CertificateHolder holder = new JcaX509CertificateHolder(old);
       return new CertificateTemplate(

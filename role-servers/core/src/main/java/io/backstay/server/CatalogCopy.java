@@ -3,7 +3,7 @@ package io.backstay.server;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.LongMessages;
+import io.backstay.wire.MultipartMessages;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,7 +36,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
   private static final int MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'C' << 24;
   private static final int VERSION = 2;
   private static final int HEADER_BYTES = 16;
-  private static final int CONTENT_BYTES_MAX = LongMessages.BYTES_MAX;
+  private static final int CONTENT_BYTES_MAX = MultipartMessages.BYTES_MAX;
 
   public CatalogCopy {
     Objects.requireNonNull(confirmed, "confirmed");
@@ -49,7 +49,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
    * @throws UnsupportedFormatException if another release wrote the copy
    */
   public static Optional<CatalogCopy> load(Directory directory) throws IOException {
-    if (!directory.has(FILE)) return Optional.empty();
+    if (!directory.exists(FILE)) return Optional.empty();
     byte[] file = directory.read(FILE);
     requireSupportedFormat(file, FILE + " in " + directory.description());
     return read(file, directory.description());
@@ -82,7 +82,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
 
   /** The copy is durable when this returns. */
   public void store(Directory directory) throws IOException {
-    directory.publish(FILE, encode());
+    directory.writeAtomically(FILE, encode());
   }
 
   public byte[] encode() {

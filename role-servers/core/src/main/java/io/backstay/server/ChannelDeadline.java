@@ -1,45 +1,45 @@
 package io.backstay.server;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.wire.Channel;
 import java.time.Duration;
 
 /** Closes the channel when a timeout expires, unless this object is closed first. */
 final class ChannelDeadline implements AutoCloseable {
   private final Channel channel;
-  private final Duration limit;
-  private final Gate done;
-  private volatile boolean passed;
+  private final Duration timeout;
+  private final WakeSignal done;
+  private volatile boolean hasExpired;
 
-  private ChannelDeadline(Channel channel, Duration limit, Time time) {
+  private ChannelDeadline(Channel channel, Duration timeout, Env env) {
     this.channel = channel;
-    this.limit = limit;
-    this.done = time.gate();
+    this.timeout = timeout;
+    this.done = env.newSignal();
   }
 
-  static ChannelDeadline start(Channel channel, Duration limit, Time time) {
-    ChannelDeadline deadline = new ChannelDeadline(channel, limit, time);
-    time.fork("deadline of " + channel.peer().name(), deadline::watch);
+  static ChannelDeadline start(Channel channel, Duration timeout, Env env) {
+    ChannelDeadline deadline = new ChannelDeadline(channel, timeout, env);
+    env.fork("deadline of " + channel.peer().name(), deadline::watch);
     return deadline;
   }
 
   private void watch() {
     try {
-      if (done.await(limit)) return;
-      passed = true;
+      if (done.await(timeout)) return;
+      hasExpired = true;
       channel.close();
     } catch (InterruptedException processEnds) {
       Thread.currentThread().interrupt();
     }
   }
 
-  boolean passed() {
-    return passed;
+  boolean hasExpired() {
+    return hasExpired;
   }
 
   @Override
   public void close() {
-    done.open();
+    done.signal();
   }
 }

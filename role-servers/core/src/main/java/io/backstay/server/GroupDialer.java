@@ -1,6 +1,6 @@
 package io.backstay.server;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.net.DisconnectReason;
 import io.backstay.wire.Channel;
@@ -29,36 +29,36 @@ public final class GroupDialer implements Dialer {
       throws UnreachableException, InterruptedException {
     try {
       return open(server, address);
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new UnreachableException(
           "%s at %s refused the connection: %s: %s"
-              .formatted(server, address, e.refusal().message(), e.refusal().found()),
+              .formatted(server, address, e.error().message(), e.error().found()),
           e);
     }
   }
 
   /** Like {@link #dial}, but passes refusals on to the caller. */
   Channel open(String server, String address)
-      throws RefusedException, UnreachableException, InterruptedException {
+      throws BackstayException, UnreachableException, InterruptedException {
     return open(server, address, peer -> peer.name().equals(server));
   }
 
   /** Like {@link #open}, but connects to the catalog, whose name may be unknown. */
   Channel openCatalog(String address)
-      throws RefusedException, UnreachableException, InterruptedException {
+      throws BackstayException, UnreachableException, InterruptedException {
     return open("the catalog", address, peer -> peer.role() == Role.CATALOG);
   }
 
-  private Channel open(String server, String address, Predicate<Peer> meant)
-      throws RefusedException, UnreachableException, InterruptedException {
+  private Channel open(String server, String address, Predicate<Peer> expected)
+      throws BackstayException, UnreachableException, InterruptedException {
     Channel channel = connect(server, address);
     boolean agreed = false;
     try {
       Peer peer = channel.peer();
-      if (!meant.test(peer)) {
-        throw new IOException("it is %s, a %s".formatted(peer.name(), peer.role().word()));
+      if (!expected.test(peer)) {
+        throw new IOException("it is %s, a %s".formatted(peer.name(), peer.role().externalName()));
       }
-      hello.greet(channel);
+      hello.initiate(channel);
       agreed = true;
       return channel;
     } catch (IOException e) {
@@ -73,7 +73,7 @@ public final class GroupDialer implements Dialer {
       return network.connect(address);
     } catch (IOException e) {
       throw new UnreachableException(
-          server, DisconnectReason.of(Objects.requireNonNullElse(e.getCause(), e)), e);
+          server, DisconnectReason.describe(Objects.requireNonNullElse(e.getCause(), e)), e);
     }
   }
 }

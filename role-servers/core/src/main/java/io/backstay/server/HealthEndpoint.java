@@ -1,8 +1,8 @@
 package io.backstay.server;
 
+import io.backstay.net.HttpPageServer;
+import io.backstay.net.HttpPageServer.Page;
 import io.backstay.net.NettyNetwork;
-import io.backstay.net.PageServer;
-import io.backstay.net.PageServer.Page;
 import java.io.IOException;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -18,18 +18,19 @@ final class HealthEndpoint {
 
   private HealthEndpoint() {}
 
-  static PageServer open(
-      NettyNetwork network, String address, Supplier<String> metrics, Supplier<Phase> phase)
+  static HttpPageServer open(
+      NettyNetwork network, String address, Supplier<String> metrics, Supplier<ServerPhase> phase)
       throws IOException {
     return network.servePages(
         address,
         Map.of(
             "/metrics", () -> new Page(200, TEXT, metrics.get()),
-            "/health", () -> state(200, phase.get()),
-            "/ready", () -> state(phase.get() == Phase.SERVING ? 200 : 503, phase.get())));
+            "/health", () -> statePage(200, phase.get()),
+            "/ready",
+                () -> statePage(phase.get() == ServerPhase.SERVING ? 200 : 503, phase.get())));
   }
 
-  private static Page state(int status, Phase phase) {
+  private static Page statePage(int status, ServerPhase phase) {
     return new Page(status, JSON, "{\"state\":\"%s\"}\n".formatted(phase));
   }
 }

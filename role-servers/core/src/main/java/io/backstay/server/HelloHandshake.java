@@ -1,16 +1,16 @@
 package io.backstay.server;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.Hello;
-import io.backstay.wire.Protocol;
+import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,14 +30,14 @@ import java.util.Optional;
  */
 public final class HelloHandshake {
   /** A peer that does not complete its Hello within this time is disconnected. */
-  static final Duration LIMIT = Duration.ofSeconds(10);
+  static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  private final Hello own;
-  private final KnownGroup known;
-  private final Time time;
+  private final Hello ownHello;
+  private final GroupState known;
+  private final Env env;
 
   /** What this side knows from the catalog. */
-  public interface KnownGroup {
+  public interface GroupState {
     /** The group history that this side belongs to. */
     Optional<String> history();
 
@@ -58,7 +58,7 @@ public final class HelloHandshake {
 
     /** The group's protocol version. Servers that do not support it are rejected (rule N12). */
     default int protocol() {
-      return Protocol.VERSION_MIN;
+      return ProtocolVersion.VERSION_MIN;
     }
 
     /**
@@ -69,37 +69,42 @@ public final class HelloHandshake {
   }
 
   /** For a process without a copy of the catalog. */
-  public HelloHandshake(String group, String name, String software, Time time) {
-    this(group, name, software, Optional::empty, time);
+  public HelloHandshake(String group, String name, String software, Env env) {
+    this(group, name, software, Optional::empty, env);
   }
 
   /**
    * @param software display name, such as "backstay 0.1.0"
    */
-  public HelloHandshake(String group, String name, String software, KnownGroup known, Time time) {
+  public HelloHandshake(String group, String name, String software, GroupState known, Env env) {
     this(
         new Hello(
-            group, name, Protocol.VERSION_MIN, Protocol.VERSION_MAX, software, Optional.empty()),
+            group,
+            name,
+            ProtocolVersion.VERSION_MIN,
+            ProtocolVersion.VERSION_MAX,
+            software,
+            Optional.empty()),
         known,
-        time);
+        env);
   }
 
   /** For tests: simulates a release that supports different protocol versions. */
-  HelloHandshake(Hello own, KnownGroup known, Time time) {
-    Names.require("group", own.group());
-    Names.require("server", own.name());
-    this.own = own;
+  HelloHandshake(Hello ownHello, GroupState known, Env env) {
+    Names.requireValid("group", ownHello.group());
+    Names.requireValid("server", ownHello.name());
+    this.ownHello = ownHello;
     this.known = Objects.requireNonNull(known, "known");
-    this.time = Objects.requireNonNull(time, "time");
+    this.env = Objects.requireNonNull(env, "env");
   }
 
-  private Hello own() {
+  private Hello ownHello() {
     return new Hello(
-        own.group(),
-        own.name(),
-        Math.max(own.versionMin(), known.protocol()),
-        own.versionMax(),
-        own.software(),
+        ownHello.group(),
+        ownHello.name(),
+        Math.max(ownHello.versionMin(), known.protocol()),
+        ownHello.versionMax(),
+        ownHello.software(),
         known.history(),
         known.ownGeneration());
   }
@@ -112,25 +117,25 @@ public final class HelloHandshake {
    * @param otherHistory the peer's history, if it differs from this side's
    * @param generation the generation that the peer works for, if it is a worker
    */
-  public record Agreement(
+  public record Result(
       int version, String software, Optional<String> otherHistory, Optional<Long> generation) {}
 
   /**
    * Sends Hello on an outgoing connection. Leaves the channel open, even on an exception.
    *
-   * @throws RefusedException if either side refuses: wrong-group, unsupported, not-authorised
+   * @throws BackstayException if either side refuses: wrong-group, unsupported, not-authorised
    */
-  public Agreement greet(Channel channel)
-      throws RefusedException, IOException, InterruptedException {
+  public Result initiate(Channel channel)
+      throws BackstayException, IOException, InterruptedException {
     Message first;
-    try (ChannelDeadline deadline = ChannelDeadline.start(channel, LIMIT, time)) {
-      channel.send(Frame.of(own()));
-      first = first(channel, deadline);
+    try (ChannelDeadline deadline = ChannelDeadline.start(channel, TIMEOUT, env)) {
+      channel.send(Frame.of(ownHello()));
+      first = receiveFirst(channel, deadline);
     }
     return switch (first) {
-      case Hello theirs -> agree(channel, theirs);
-      case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
-      case Message other -> throw unexpected(channel, other);
+      case Hello theirs -> negotiate(channel, theirs);
+      case Message.Response(Reply.Refused refused) -> throw new BackstayException(refused.error());
+      case Message other -> throw unexpectedMessageError(channel, other);
     };
   }
 
@@ -138,47 +143,48 @@ public final class HelloHandshake {
    * Answers the Hello on an incoming connection. Leaves the channel open, even on an exception. A
    * refusal is sent to the peer before it is thrown.
    *
-   * @throws RefusedException as for {@link #greet}
+   * @throws BackstayException as for {@link #initiate}
    */
-  public Agreement answer(Channel channel)
-      throws RefusedException, IOException, InterruptedException {
-    try (ChannelDeadline deadline = ChannelDeadline.start(channel, LIMIT, time)) {
-      Message first = first(channel, deadline);
-      if (!(first instanceof Hello theirs)) throw unexpected(channel, first);
+  public Result accept(Channel channel)
+      throws BackstayException, IOException, InterruptedException {
+    try (ChannelDeadline deadline = ChannelDeadline.start(channel, TIMEOUT, env)) {
+      Message first = receiveFirst(channel, deadline);
+      if (!(first instanceof Hello theirs)) throw unexpectedMessageError(channel, first);
       try {
         boolean isAhead = theirs.generation().orElse(0L) > known.generation();
         if (isOther(theirs) || isAhead || !known.hasMember(channel)) known.refresh();
-        Agreement agreement = agree(channel, theirs);
+        Result result = negotiate(channel, theirs);
         requireMember(channel);
-        channel.send(Frame.of(own()));
-        return agreement;
-      } catch (RefusedException e) {
-        channel.send(Frame.of(new Message.Answer(new Reply.Refused(e.refusal()))));
+        channel.send(Frame.of(ownHello()));
+        return result;
+      } catch (BackstayException e) {
+        channel.send(Frame.of(new Message.Response(new Reply.Refused(e.error()))));
         throw e;
       }
     }
   }
 
-  private Agreement agree(Channel channel, Hello theirs) throws RefusedException {
-    if (!theirs.group().equals(own.group()) || !theirs.group().equals(channel.peer().group())) {
-      throw refused(
-          RefusalCode.WRONG_GROUP,
+  private Result negotiate(Channel channel, Hello theirs) throws BackstayException {
+    if (!theirs.group().equals(ownHello.group())
+        || !theirs.group().equals(channel.peer().group())) {
+      throw rejectionError(
+          ErrorCode.WRONG_GROUP,
           "%s belongs to group %s, but %s belongs to group %s"
-              .formatted(theirs.name(), theirs.group(), own.name(), own.group()),
+              .formatted(theirs.name(), theirs.group(), ownHello.name(), ownHello.group()),
           "connect to a server in the same group");
     }
     if (!theirs.name().equals(channel.peer().name())) {
-      throw refused(
-          RefusalCode.NOT_AUTHORISED,
+      throw rejectionError(
+          ErrorCode.NOT_AUTHORISED,
           "the peer identifies itself as %s, but its certificate belongs to %s"
               .formatted(theirs.name(), channel.peer().name()),
           "install a certificate that matches the server's name");
     }
-    Hello mine = own();
+    Hello mine = ownHello();
     int version = Math.min(mine.versionMax(), theirs.versionMax());
     if (version < Math.max(mine.versionMin(), theirs.versionMin())) {
-      throw refused(
-          RefusalCode.UNSUPPORTED,
+      throw rejectionError(
+          ErrorCode.UNSUPPORTED,
           "%s (%s) supports protocol versions %d to %d, but %s (%s) supports %d to %d"
               .formatted(
                   theirs.name(),
@@ -192,7 +198,7 @@ public final class HelloHandshake {
           "upgrade in this order: catalog, archives, proxies, storage servers, workers,"
               + " command-line client");
     }
-    return new Agreement(
+    return new Result(
         version,
         theirs.software(),
         isOther(theirs) ? theirs.history() : Optional.empty(),
@@ -207,11 +213,11 @@ public final class HelloHandshake {
     return known.hasMember(other);
   }
 
-  private void requireMember(Channel other) throws RefusedException {
+  private void requireMember(Channel other) throws BackstayException {
     if (isMember(other)) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.NOT_AUTHORISED,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.NOT_AUTHORISED,
                 "%s does not belong to the group".formatted(other.peer().name()))
             .attempted("say Hello")
             .found("the catalog has no server with this name and this key")
@@ -225,31 +231,31 @@ public final class HelloHandshake {
     return mine.isPresent() && theirs.history().isPresent() && !mine.equals(theirs.history());
   }
 
-  private static RefusedException refused(RefusalCode code, String found, String next) {
+  private static BackstayException rejectionError(ErrorCode code, String found, String next) {
     String message =
-        code == RefusalCode.UNSUPPORTED
+        code == ErrorCode.UNSUPPORTED
             ? "the two releases have no common protocol version"
             : "the two servers belong to different groups, or one has the wrong certificate";
-    return new RefusedException(
-        Refusal.of(code, message).attempted("say Hello").found(found).next(next));
+    return new BackstayException(
+        ErrorInfo.of(code, message).attempted("say Hello").found(found).next(next));
   }
 
-  private static IOException unexpected(Channel channel, Message first) {
+  private static IOException unexpectedMessageError(Channel channel, Message first) {
     return new IOException(
         "the first message from %s was a %s; expected a Hello"
             .formatted(channel.peer().name(), first.getClass().getSimpleName()));
   }
 
-  private static Message first(Channel channel, ChannelDeadline deadline)
+  private static Message receiveFirst(Channel channel, ChannelDeadline deadline)
       throws IOException, InterruptedException {
     try {
       Frame frame = channel.receive();
       frame.payload().close();
       return frame.message();
     } catch (ChannelClosedException e) {
-      if (!deadline.passed()) throw e;
+      if (!deadline.hasExpired()) throw e;
       throw new ChannelClosedException(
-          "no Hello message received within " + LIMIT.toSeconds() + " s", e);
+          "no Hello message received within " + TIMEOUT.toSeconds() + " s", e);
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.server;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.time.Duration;
 import java.time.Instant;
 
@@ -16,42 +16,42 @@ public final class HoldClock {
   /** Longer than the interval at which a run renews its hold. */
   static final Duration GRACE = Duration.ofMinutes(15);
 
-  private final Time time;
-  private final long begunNanos;
+  private final Env env;
+  private final long startNanos;
 
   /** This clock's reading at the moment when the monotonic clock read 0. */
-  private volatile Instant zero;
+  private volatile Instant origin;
 
-  HoldClock(Time time) {
-    this.time = time;
-    this.begunNanos = time.nanos();
-    this.zero = time.now().minusNanos(begunNanos);
+  HoldClock(Env env) {
+    this.env = env;
+    this.startNanos = env.nanoTime();
+    this.origin = env.now().minusNanos(startNanos);
   }
 
-  private Duration runs() {
-    return Duration.ofNanos(time.nanos() - begunNanos);
+  private Duration elapsed() {
+    return Duration.ofNanos(env.nanoTime() - startNanos);
   }
 
   /** The value to persist across process restarts. Valid until the host reboots. */
-  public Instant zero() {
-    return zero;
+  public Instant origin() {
+    return origin;
   }
 
   /**
    * Resumes the clock of an earlier process.
    *
-   * @param earlier that process's {@link #zero}, from the same boot of the host
+   * @param earlier that process's {@link #origin}, from the same boot of the host
    */
-  public void continueFrom(Instant earlier) {
-    zero = earlier;
+  public void resumeFrom(Instant earlier) {
+    origin = earlier;
   }
 
   public Instant now() {
-    return zero.plusNanos(time.nanos());
+    return origin.plusNanos(env.nanoTime());
   }
 
   /** Whether a hold or lock with this expiry time has expired. */
-  public boolean isOver(Instant expiry) {
-    return !expiry.isAfter(now()) && runs().compareTo(GRACE) >= 0;
+  public boolean isExpired(Instant expiry) {
+    return !expiry.isAfter(now()) && elapsed().compareTo(GRACE) >= 0;
   }
 }

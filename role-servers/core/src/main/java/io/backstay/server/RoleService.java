@@ -1,9 +1,9 @@
 package io.backstay.server;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
@@ -11,9 +11,9 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
@@ -21,8 +21,9 @@ import java.util.Optional;
 
 /**
  * The request handler that each role (catalog, storage, proxy, archive) implements. Connections are
- * handled by {@code Conversations}, which is the same for all roles. A role therefore never sees
- * connections from another group, and the simulator can drive the role over an in-memory network.
+ * handled by {@code ConnectionAcceptor}, which is the same for all roles. A role therefore never
+ * sees connections from another group, and the simulator can drive the role over an in-memory
+ * network.
  */
 public interface RoleService {
   /**
@@ -32,30 +33,30 @@ public interface RoleService {
   void start() throws IOException, InterruptedException;
 
   /**
-   * Answers one command. Called concurrently by many threads. A {@link RefusedException} becomes
+   * Answers one command. Called concurrently by many threads. A {@link BackstayException} becomes
    * {@link Reply.Refused}; any other exception is logged and returned as a retryable refusal, and
    * the connection stays open.
    *
    * @param peer the sender; if its certificate does not allow the command, the role refuses with
    *     {@code not-authorised} (rule K5)
    */
-  Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException;
+  Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException;
 
   /**
    * Handles a connection whose next message is not a {@link Message.Request}, such as an image
    * transfer. If this throws, the connection is closed. Otherwise, the connection stays open for
    * requests.
    */
-  default void converse(Channel channel, Message opening)
-      throws RefusedException, IOException, InterruptedException {
-    throw new RefusedException(
-        RefusalCode.UNSUPPORTED,
+  default void handleTransfer(Channel channel, Message opening)
+      throws BackstayException, IOException, InterruptedException {
+    throw new BackstayException(
+        ErrorCode.UNSUPPORTED,
         "this server does not accept a " + opening.getClass().getSimpleName());
   }
 
   /** The catalog's state. Empty for all roles except the catalog itself. */
-  default Optional<CatalogMark> catalogMark() {
+  default Optional<CatalogVersion> catalogMark() {
     return Optional.empty();
   }
 
@@ -70,7 +71,7 @@ public interface RoleService {
   }
 
   /** A signed copy of the newest state in a catalog node's own files. Empty for all other roles. */
-  default Optional<CatalogCopy> ownCopy() throws IOException {
+  default Optional<CatalogCopy> ownCatalogCopy() throws IOException {
     return Optional.empty();
   }
 
@@ -78,22 +79,22 @@ public interface RoleService {
    * Called before the server switches to another history of the group. The role durably quarantines
    * all data from histories that are not ancestors of the new one (rule J4).
    */
-  default void leaveFor(CatalogView view)
-      throws RefusedException, IOException, InterruptedException {
-    throw new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "only an archive can quarantine its data")
-            .attempted("follow " + view.mark())
+  default void beforeHistorySwitch(CatalogView view)
+      throws BackstayException, IOException, InterruptedException {
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.UNSUPPORTED, "only an archive can quarantine its data")
+            .attempted("follow " + view.version())
             .next(
                 "move this server's directory elsewhere, then run: backstay up --replace SERVER"));
   }
 
   /** Work that is delayed because the server crashed repeatedly (rule G6). */
-  default List<Stability.Delayed> delayed() {
+  default List<StabilityInfo.DelayedWork> delayedWork() {
     return List.of();
   }
 
   /** The state of the disks. Empty for all roles except an archive with a pool. Never waits. */
-  default Optional<PoolFacts> pool() {
+  default Optional<PoolInfo> poolInfo() {
     return Optional.empty();
   }
 
@@ -103,7 +104,7 @@ public interface RoleService {
   }
 
   /** Registers the metrics of the role. Called once, before {@link #start}. */
-  default void measure(MeterRegistry registry) {}
+  default void registerMetrics(MeterRegistry registry) {}
 
   /** Brings running operations to a steady state, saves their progress, and stops them. */
   void stop() throws InterruptedException;

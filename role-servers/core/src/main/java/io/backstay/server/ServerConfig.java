@@ -2,8 +2,8 @@ package io.backstay.server;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.backstay.model.ErasureScheme;
 import io.backstay.model.Names;
-import io.backstay.model.PoolScheme;
 import io.backstay.model.Role;
 import io.backstay.model.WebAddress;
 import io.backstay.wire.Cbor;
@@ -38,7 +38,7 @@ public record ServerConfig(
     String group,
     String name,
     Role role,
-    String node,
+    String host,
     String listen,
     Optional<String> metricsListen,
     String catalog,
@@ -49,10 +49,10 @@ public record ServerConfig(
     List<String> restoreRoots,
     List<String> volumeRoots,
     Optional<Temporal> temporal,
-    Transfers transfers,
+    TransferLimits transfers,
     Optional<String> nbdListen,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<WebAddress> web,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Disks> pool) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolDisks> pool) {
 
   /**
    * Reads the configuration from a file.
@@ -61,7 +61,7 @@ public record ServerConfig(
    */
   public static ServerConfig read(Path file) throws IOException {
     try {
-      return Cbor.json().readValue(Files.readAllBytes(file), ServerConfig.class);
+      return Cbor.jsonMapper().readValue(Files.readAllBytes(file), ServerConfig.class);
     } catch (JsonProcessingException e) {
       boolean isValue = e.getCause() instanceof IllegalArgumentException;
       String wrong = isValue ? e.getCause().getMessage() : e.getOriginalMessage();
@@ -84,7 +84,7 @@ public record ServerConfig(
       String address,
       String namespace,
       Boolean plain,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Cluster> cluster,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ExternalCluster> cluster,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> webOrigin) {
     public Temporal {
       plain = plain != null && plain;
@@ -100,11 +100,11 @@ public record ServerConfig(
    * @param caFile PEM of that CA
    * @param payloadKey secret that encrypts the values stored in the cluster; empty for none
    */
-  public record Cluster(
+  public record ExternalCluster(
       String name,
       String caFile,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
-    public Cluster {
+    public ExternalCluster {
       payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
     }
   }
@@ -114,8 +114,8 @@ public record ServerConfig(
    *
    * @param paths the mount points that the pool was created with; the pool remembers later changes
    */
-  public record Disks(PoolScheme scheme, List<String> paths) {
-    public Disks {
+  public record PoolDisks(ErasureScheme scheme, List<String> paths) {
+    public PoolDisks {
       Objects.requireNonNull(scheme, "scheme");
       paths = List.copyOf(paths);
     }
@@ -131,14 +131,15 @@ public record ServerConfig(
    * @param compressors number of threads that compress a diff at a proxy, with about 3 MiB each;
    *     null means one per processor, at most 4
    */
-  public record Transfers(
+  public record TransferLimits(
       int buffers, long durableEveryBytes, long durableEveryMillis, Integer compressors) {
     private static final int COMPRESSORS_MAX = 16;
     private static final int COMPRESSORS = Math.min(4, Runtime.getRuntime().availableProcessors());
 
-    public static final Transfers DEFAULT = new Transfers(24, 256L << 20, 500, COMPRESSORS);
+    public static final TransferLimits DEFAULT =
+        new TransferLimits(24, 256L << 20, 500, COMPRESSORS);
 
-    public Transfers {
+    public TransferLimits {
       compressors = compressors == null ? Integer.valueOf(COMPRESSORS) : compressors;
       if (compressors < 1 || compressors > COMPRESSORS_MAX)
         throw new IllegalArgumentException(
@@ -152,14 +153,14 @@ public record ServerConfig(
   }
 
   public ServerConfig {
-    Names.require("group", group);
-    Names.require("server", name);
+    Names.requireValid("group", group);
+    Names.requireValid("server", name);
     Objects.requireNonNull(role, "role");
-    Names.require("node", node);
+    Names.requireValid("host", host);
     Objects.requireNonNull(listen, "listen");
     Objects.requireNonNull(directory, "directory");
     restoreRoots = restoreRoots == null ? List.of() : List.copyOf(restoreRoots);
     volumeRoots = volumeRoots == null ? List.of() : List.copyOf(volumeRoots);
-    transfers = transfers == null ? Transfers.DEFAULT : transfers;
+    transfers = transfers == null ? TransferLimits.DEFAULT : transfers;
   }
 }

@@ -22,20 +22,25 @@ final class ServerMetrics implements AutoCloseable {
 
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-  private final JvmGcMetrics collections = new JvmGcMetrics();
+  private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
 
   ServerMetrics(ServerConfig config, Supplier<Number> certificateDaysLeft) {
     registry
         .config()
         .commonTags(
             Tags.of(
-                "group", config.group(), "server", config.name(), "role", config.role().word()));
+                "group",
+                config.group(),
+                "server",
+                config.name(),
+                "role",
+                config.role().externalName()));
     new JvmMemoryMetrics().bindTo(registry);
     new JvmThreadMetrics().bindTo(registry);
     new ProcessorMetrics().bindTo(registry);
     new UptimeMetrics().bindTo(registry);
     new FileDescriptorMetrics().bindTo(registry);
-    collections.bindTo(registry);
+    gcMetrics.bindTo(registry);
     Gauge.builder("process.resident.memory.bytes", ServerMetrics::residentBytes)
         .description("resident set size of the process")
         .register(registry);
@@ -60,13 +65,13 @@ final class ServerMetrics implements AutoCloseable {
     return registry;
   }
 
-  String text() {
+  String scrape() {
     return registry.scrape();
   }
 
   @Override
   public void close() {
-    collections.close();
+    gcMetrics.close();
     registry.close();
   }
 }

@@ -1,35 +1,35 @@
 package io.backstay.server;
 
-import io.backstay.authority.Authority;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.RefusedException;
+import io.backstay.authority.SignatureVerifier;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
-import io.backstay.net.Credentials;
+import io.backstay.model.SignedContent;
+import io.backstay.net.HttpPageServer;
 import io.backstay.net.NettyNetwork;
-import io.backstay.net.PageServer;
+import io.backstay.net.TlsCredentials;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.TaskFailure;
-import io.backstay.seam.Time;
-import io.backstay.space.DiskUse;
-import io.backstay.wire.CatalogFacts;
+import io.backstay.space.DiskUsageMonitor;
+import io.backstay.wire.CatalogInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
-import io.backstay.wire.Crashes;
+import io.backstay.wire.CrashSeries;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
-import io.backstay.wire.Protocol;
+import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -77,13 +77,13 @@ import org.slf4j.LoggerFactory;
 public final class ServerProcess implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
-  private static final Duration CATALOG_EVERY = Duration.ofSeconds(10);
+  private static final Duration CATALOG_INTERVAL = Duration.ofSeconds(10);
 
   /** With several nodes, nodes and workers must notice quickly that Temporal has moved. */
-  private static final Duration REPLICATED_EVERY = Duration.ofSeconds(2);
+  private static final Duration REPLICATED_INTERVAL = Duration.ofSeconds(2);
 
   /** The catalog's member list is local, so the catalog can check it often. */
-  private static final Duration CATALOG_ITSELF_EVERY = Duration.ofSeconds(1);
+  private static final Duration CATALOG_ITSELF_INTERVAL = Duration.ofSeconds(1);
 
   /**
    * A file in the catalog's directory, read by the Temporal server on the same host. See
@@ -107,26 +107,26 @@ public final class ServerProcess implements AutoCloseable {
 
   private final ServerConfig config;
   private final String software;
-  private final Time time;
+  private final Env env;
   private final Instant started;
   private final Directory directory;
-  private final OperatorKeys operators;
+  private final OperatorKeyStore operators;
   private final NettyNetwork network;
   private final Network reached;
-  private final GroupAuthority authority;
+  private final GroupVerifier verifier;
   private final HelloHandshake hello;
   private final GroupDialer dialer;
-  private final RemoteServers servers;
+  private final RemoteServerClient servers;
   private final ServerMetrics metrics;
-  private final DiskUse ownDisk;
-  private final Optional<DiskUse> poolDisks;
-  private final LivingServers living;
-  private final SignsOfLife signs;
-  private final Optional<PageServer> health;
-  private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.STARTING);
+  private final DiskUsageMonitor ownDisk;
+  private final Optional<DiskUsageMonitor> poolDisks;
+  private final HeartbeatTracker heartbeatTracker;
+  private final HeartbeatSender heartbeatSender;
+  private final Optional<HttpPageServer> health;
+  private final AtomicReference<ServerPhase> phase = new AtomicReference<>(ServerPhase.STARTING);
   private final CountDownLatch stopped = new CountDownLatch(1);
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
-  private volatile Optional<Conversations> conversations = Optional.empty();
+  private volatile Optional<ConnectionAcceptor> acceptor = Optional.empty();
   private volatile Optional<RoleService> service = Optional.empty();
 
   /** Used only by the thread that polls the catalog. */
@@ -134,9 +134,9 @@ public final class ServerProcess implements AutoCloseable {
 
   private volatile Optional<Long> generation = Optional.empty();
 
-  private volatile GivenCommands commands = GivenCommands.NONE;
-  private volatile Supplier<List<Crashes>> crashes = List::of;
-  private volatile Optional<RefusedException> failure = Optional.empty();
+  private volatile AuditLog auditLog = AuditLog.NONE;
+  private volatile Supplier<List<CrashSeries>> crashes = List::of;
+  private volatile Optional<BackstayException> failure = Optional.empty();
 
   private ServerProcess(
       ServerConfig config,
@@ -144,41 +144,42 @@ public final class ServerProcess implements AutoCloseable {
       NettyNetwork network,
       Network reached,
       Directory directory,
-      Time time)
+      Env env)
       throws IOException {
     this.config = config;
     this.software = software;
-    this.time = time;
-    this.started = time.now();
+    this.env = env;
+    this.started = env.now();
     this.directory = directory;
-    this.operators = new OperatorKeys(directory);
+    this.operators = new OperatorKeyStore(directory);
     this.network = network;
     this.reached = reached;
-    Authority ca =
-        Authority.load(config.group(), Path.of(config.caFile())).withOperators(operators);
-    this.authority = new GroupAuthority(ca, config.name(), config.node(), time);
+    SignatureVerifier ca =
+        SignatureVerifier.load(config.group(), Path.of(config.caFile())).withOperators(operators);
+    this.verifier = new GroupVerifier(ca, config.name(), config.host(), env);
     this.hello =
-        new HelloHandshake(config.group(), config.name(), software, new FromCatalog(), time);
+        new HelloHandshake(config.group(), config.name(), software, new CatalogGroupState(), env);
     this.dialer = new GroupDialer(reached, hello);
     this.servers =
-        new RemoteServers(config.group(), config.catalog(), dialer, authority, directory, time);
+        new RemoteServerClient(config.group(), config.catalog(), dialer, verifier, directory, env);
     this.metrics = new ServerMetrics(config, this::certificateDaysLeft);
     Tags own = config.pool().isEmpty() ? Tags.empty() : Tags.of("store", "directory");
-    this.ownDisk = DiskUse.of(() -> Optional.of(directory), time, metrics.registry(), own);
+    this.ownDisk = DiskUsageMonitor.of(() -> Optional.of(directory), env, metrics.registry(), own);
     this.poolDisks =
         config
             .pool()
             .map(_ ->
-                DiskUse.of(this::poolRoot, time, metrics.registry(), Tags.of("store", "pool")));
-    this.living = new LivingServers(time);
-    this.signs =
-        new SignsOfLife(
+                DiskUsageMonitor.of(
+                    this::poolRoot, env, metrics.registry(), Tags.of("store", "pool")));
+    this.heartbeatTracker = new HeartbeatTracker(env);
+    this.heartbeatSender =
+        new HeartbeatSender(
             directory,
             Files.readString(Path.of(config.keyFile())),
-            this::witnesses,
-            servers::ask,
-            time);
-    Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersTaken)
+            this::heartbeatRecipients,
+            servers::callServer,
+            env);
+    Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersInUse)
         .description("receive buffers that are still in use")
         .register(metrics.registry());
     Gauge.builder("backstay.tasks.failing", () -> failingTasks().size())
@@ -189,7 +190,7 @@ public final class ServerProcess implements AutoCloseable {
             ? Optional.empty()
             : Optional.of(
                 HealthEndpoint.open(
-                    network, config.metricsListen().get(), metrics::text, phase::get));
+                    network, config.metricsListen().get(), metrics::scrape, phase::get));
   }
 
   /**
@@ -201,8 +202,8 @@ public final class ServerProcess implements AutoCloseable {
    * @throws IOException naming the missing or invalid file or address
    */
   public static ServerProcess open(
-      ServerConfig config, String software, Directory directory, Time time) throws IOException {
-    return open(config, software, directory, network -> network, time);
+      ServerConfig config, String software, Directory directory, Env env) throws IOException {
+    return open(config, software, directory, network -> network, env);
   }
 
   /**
@@ -215,13 +216,13 @@ public final class ServerProcess implements AutoCloseable {
       String software,
       Directory directory,
       UnaryOperator<Network> through,
-      Time time)
+      Env env)
       throws IOException {
-    NettyNetwork network = new NettyNetwork(credentials(config), time);
+    NettyNetwork network = new NettyNetwork(credentials(config), env);
     boolean opened = false;
     try {
       ServerProcess process =
-          new ServerProcess(config, software, network, through.apply(network), directory, time);
+          new ServerProcess(config, software, network, through.apply(network), directory, env);
       opened = true;
       return process;
     } finally {
@@ -230,8 +231,8 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** The server's credentials files. */
-  public static Credentials credentials(ServerConfig config) {
-    return new Credentials(
+  public static TlsCredentials credentials(ServerConfig config) {
+    return new TlsCredentials(
         config.group(),
         Path.of(config.certificateFile()),
         Path.of(config.keyFile()),
@@ -239,12 +240,12 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** Lets other servers see the commands that were run on this host (rule N7). */
-  public void show(GivenCommands givenCommands) {
-    commands = givenCommands;
+  public void setAuditLog(AuditLog log) {
+    auditLog = log;
   }
 
   /** Makes this server report crashes of the processes on its host (rule G6). */
-  public void showCrashes(Supplier<List<Crashes>> onHost) {
+  public void setCrashSource(Supplier<List<CrashSeries>> onHost) {
     crashes = onHost;
     Gauge.builder("backstay.server.crashes", this::countCrashes)
         .description("crashes since this server last stopped cleanly or ran for a full day")
@@ -254,8 +255,8 @@ public final class ServerProcess implements AutoCloseable {
   private int countCrashes() {
     return crashes.get().stream()
         .filter(each ->
-            each.server().equals(config.name()) && each.cause() != Crashes.Cause.FAILED_START)
-        .mapToInt(Crashes::count)
+            each.server().equals(config.name()) && each.cause() != CrashSeries.Cause.FAILED_START)
+        .mapToInt(CrashSeries::count)
         .sum();
   }
 
@@ -269,22 +270,22 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** Checks records and grants against the group's CA. */
-  public GroupAuthority authority() {
-    return authority;
+  public GroupVerifier verifier() {
+    return verifier;
   }
 
   /** All servers of the group by name, and the newest copy of the catalog. */
-  public RemoteServers servers() {
+  public RemoteServerClient servers() {
     return servers;
   }
 
-  /** Like {@link #authority}, but also refuses new records from removed catalog nodes. */
-  public RecordCheck records() {
-    return new CurrentSigners(authority, servers::known);
+  /** Like {@link #verifier}, but also refuses new records from removed catalog nodes. */
+  public RecordVerifier recordVerifier() {
+    return new CurrentSignerVerifier(verifier, servers::cachedCatalog);
   }
 
   /** Makes a worker name its generation of Temporal in each Hello (rule C13). */
-  public void workFor(long itsGeneration) {
+  public void setWorkerGeneration(long itsGeneration) {
     generation = Optional.of(itsGeneration);
   }
 
@@ -304,41 +305,45 @@ public final class ServerProcess implements AutoCloseable {
 
   /** The address of /metrics, /health and /ready, with the actual port. */
   public Optional<String> metricsAddress() {
-    return health.map(PageServer::address);
+    return health.map(HttpPageServer::address);
   }
 
   /**
    * Starts the role and then accepts connections for it.
    *
    * @return the listening address host:port, with the actual port
-   * @throws RefusedException if this server is an older clone and the original is running on
+   * @throws BackstayException if this server is an older clone and the original is running on
    *     another host
    */
-  public String serve(RoleService role) throws IOException, InterruptedException, RefusedException {
+  public String serve(RoleService role)
+      throws IOException, InterruptedException, BackstayException {
     service = Optional.of(role);
-    role.measure(metrics.registry());
-    Gauge.builder("backstay.work.delayed", () -> role.delayed().size())
+    role.registerMetrics(metrics.registry());
+    Gauge.builder("backstay.work.delayed", () -> role.delayedWork().size())
         .description(
             "operations and exports that are delayed because the server crashed" + " repeatedly")
         .register(metrics.registry());
     // The catalog needs its own state to find the other hosts, so start it first.
     if (config.role() == Role.CATALOG) role.start();
-    showLife();
+    sendHeartbeat();
     if (config.role() != Role.CATALOG) role.start();
     Network.Listener listener = reached.listen(config.listen());
-    Conversations taking =
-        new Conversations(listener, hello, role, new Self(role), metrics.registry(), time);
-    conversations = Optional.of(taking);
+    ConnectionAcceptor taking =
+        new ConnectionAcceptor(
+            listener, hello, role, new ProcessAdmin(role), metrics.registry(), env);
+    acceptor = Optional.of(taking);
     taking.start();
-    ready();
+    markReady();
     tasks.add(
-        new PeriodicTask(time, "follow the catalog", this::followEvery, () -> followCatalog(taking))
+        new PeriodicTask(
+                env, "follow the catalog", this::refreshInterval, () -> refreshCatalog(taking))
             .start());
     tasks.add(
-        new PeriodicTask(time, "send a heartbeat", SignsOfLife.EVERY, this::heartbeat).start());
+        new PeriodicTask(env, "send a heartbeat", HeartbeatSender.INTERVAL, this::heartbeat)
+            .start());
     LOG.info(
         "{} {} of group {} is listening on {}",
-        config.role().word(),
+        config.role().externalName(),
         config.name(),
         config.group(),
         taking.address());
@@ -350,22 +355,22 @@ public final class ServerProcess implements AutoCloseable {
    * and detects a rollback to an older copy (rule K11). Disconnects servers that were removed from
    * the catalog (rule N4).
    */
-  private void followCatalog(Conversations taking) throws IOException, InterruptedException {
+  private void refreshCatalog(ConnectionAcceptor taking) throws IOException, InterruptedException {
     try {
       if (keepsCopy()) servers.catalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
-    taking.closeStrangers();
-    if (config.role() == Role.CATALOG) tellTemporal();
+    taking.closeRemovedPeers();
+    if (config.role() == Role.CATALOG) publishTemporalMembers();
   }
 
-  private Duration followEvery() {
-    if (!keepsCopy()) return CATALOG_ITSELF_EVERY;
+  private Duration refreshInterval() {
+    if (!keepsCopy()) return CATALOG_ITSELF_INTERVAL;
     boolean isUrgent =
         config.role() == Role.CATALOG
             || config.role() == Role.WORKER && membership().isReplicated();
-    return isUrgent ? REPLICATED_EVERY : CATALOG_EVERY;
+    return isUrgent ? REPLICATED_INTERVAL : CATALOG_INTERVAL;
   }
 
   /** Only a single catalog node needs no copy. One of several may be behind, or empty. */
@@ -386,25 +391,26 @@ public final class ServerProcess implements AutoCloseable {
    * different data under the same numbers and delete data that the original needs. A clone of a
    * stateless server is harmless.
    */
-  private void showLife() throws IOException, InterruptedException, RefusedException {
+  private void sendHeartbeat() throws IOException, InterruptedException, BackstayException {
     if (config.role().isStateless()) return;
     try {
-      signs.send();
-    } catch (RefusedException e) {
+      heartbeatSender.send();
+    } catch (BackstayException e) {
       // A cloned catalog needs no marker: it will be refused again on its next start. Other clones
       // need the marker because they might start while the original is down.
       if (config.role() != Role.CATALOG)
-        directory.publish(SignsOfLife.COPY, e.refusal().found().getBytes(StandardCharsets.UTF_8));
+        directory.writeAtomically(
+            HeartbeatSender.COPY, e.error().found().getBytes(StandardCharsets.UTF_8));
       throw e;
     }
   }
 
   private void heartbeat() throws IOException, InterruptedException {
     try {
-      showLife();
-    } catch (RefusedException e) {
-      LOG.error("{} stops: {}", config.name(), e.refusal());
-      stopFor(Optional.of(e));
+      sendHeartbeat();
+    } catch (BackstayException e) {
+      LOG.error("{} stops: {}", config.name(), e.error());
+      stopWithReason(Optional.of(e));
     }
   }
 
@@ -412,14 +418,14 @@ public final class ServerProcess implements AutoCloseable {
    * The heartbeat recipients: one server on each other host. The catalog sends to all servers, so
    * that they learn its address.
    */
-  private List<ServerRecord> witnesses() {
+  private List<ServerRecord> heartbeatRecipients() {
     if (config.role() == Role.CATALOG)
       return group().stream().filter(server -> !server.name().equals(config.name())).toList();
     Map<String, ServerRecord> byHost = new TreeMap<>();
     for (ServerRecord server : group()) {
-      if (server.node().equals(config.node()) || server.role().isStateless()) continue;
-      if (server.role() == Role.CATALOG) byHost.put(server.node(), server);
-      else byHost.putIfAbsent(server.node(), server);
+      if (server.host().equals(config.host()) || server.role().isStateless()) continue;
+      if (server.role() == Role.CATALOG) byHost.put(server.host(), server);
+      else byHost.putIfAbsent(server.host(), server);
     }
     return List.copyOf(byHost.values());
   }
@@ -428,57 +434,60 @@ public final class ServerProcess implements AutoCloseable {
     return membership().servers();
   }
 
-  private void tellTemporal() throws IOException {
+  private void publishTemporalMembers() throws IOException {
     Membership group = membership();
-    Members members = new Members(group.servers(), operators);
+    GroupMembers members = new GroupMembers(group.servers(), operators);
     if (!members.isComplete()) return;
     // The Temporal server of a removed node has an operator's certificate.
     Stream<String> retired =
         group.list().stream().flatMap(list -> list.retiredKeys().stream()).map("!"::concat);
     publish(
         TEMPORAL_MEMBERS,
-        Stream.of(members.workers(), operators.removed().stream(), retired)
+        Stream.of(members.workerKeys(), operators.removedKeys().stream(), retired)
             .flatMap(lines -> lines)
             .sorted()
             .collect(Collectors.joining("\n")));
     if (group.active().isPresent())
-      publish(ACTIVE_HOST, Cbor.json().writeValueAsString(group.active().get()));
+      publish(ACTIVE_HOST, Cbor.jsonMapper().writeValueAsString(group.active().get()));
   }
 
   private void publish(String file, String content) throws IOException {
     if (content.equals(published.get(file))) return;
-    directory.publish(file, content.getBytes(StandardCharsets.UTF_8));
+    directory.writeAtomically(file, content.getBytes(StandardCharsets.UTF_8));
     published.put(file, content);
   }
 
   /** Reports readiness for a process that accepts no connections, such as a worker. */
-  public void ready() {
-    phase.compareAndSet(Phase.STARTING, Phase.SERVING);
+  public void markReady() {
+    phase.compareAndSet(ServerPhase.STARTING, ServerPhase.SERVING);
   }
 
-  private Reply.ServerFacts facts() {
-    return new Reply.ServerFacts(
+  private Reply.ServerInfo info() {
+    return new Reply.ServerInfo(
         config.name(),
         config.role(),
-        config.node(),
+        config.host(),
         config.group(),
         ProcessHandle.current().pid(),
         started,
         software,
         network.certificate().getNotAfter().toInstant(),
-        poolDisks.orElse(ownDisk).facts(),
-        catalogMark().map(mark -> new CatalogFacts(mark, Optional.empty())).or(servers::facts),
-        living.copies(),
-        new Stability(
+        poolDisks.orElse(ownDisk).info(),
+        catalogMark().map(mark -> new CatalogInfo(mark, Optional.empty())).or(servers::catalogInfo),
+        heartbeatTracker.detectedClones(),
+        new StabilityInfo(
             crashes.get(),
-            service.stream().flatMap(role -> role.delayed().stream()).limit(DELAYED_MAX).toList(),
+            service.stream()
+                .flatMap(role -> role.delayedWork().stream())
+                .limit(DELAYED_MAX)
+                .toList(),
             failingTasks(),
             Runtime.getRuntime().maxMemory()),
-        service.flatMap(RoleService::pool).map(pool -> pool.withOwnDisk(ownDisk.facts())));
+        service.flatMap(RoleService::poolInfo).map(pool -> pool.withOwnDisk(ownDisk.info())));
   }
 
   private List<TaskFailure> failingTasks() {
-    return time.monitor().map(monitor -> monitor.failures(time.now())).orElse(List.of());
+    return env.taskMonitor().map(monitor -> monitor.failures(env.now())).orElse(List.of());
   }
 
   private Optional<Directory> poolRoot() {
@@ -486,14 +495,14 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** A catalog node's own state, unless its copy is at least as new. */
-  private Optional<CatalogMark> catalogMark() {
-    Optional<CatalogView> copy = servers.known().filter(_ -> keepsCopy());
+  private Optional<CatalogVersion> catalogMark() {
+    Optional<CatalogView> copy = servers.cachedCatalog().filter(_ -> keepsCopy());
     return service
         .flatMap(RoleService::catalogMark)
-        .filter(own -> copy.isEmpty() || own.revision() > copy.get().mark().revision());
+        .filter(own -> copy.isEmpty() || own.revision() > copy.get().version().revision());
   }
 
-  private final class FromCatalog implements HelloHandshake.KnownGroup {
+  private final class CatalogGroupState implements HelloHandshake.GroupState {
     @Override
     public Optional<String> history() {
       return catalogMark().map(mark -> mark.history().id()).or(servers::history);
@@ -503,8 +512,8 @@ public final class ServerProcess implements AutoCloseable {
     public boolean hasMember(Channel other) {
       X509Certificate shown = other.certificate().orElseThrow();
       // On a joined host, commands use the certificate of one of that host's servers.
-      if (PeerUri.key(shown).equals(PeerUri.key(network.certificate()))) return true;
-      return new Members(group(), operators).has(other.peer(), shown);
+      if (PeerUri.keyHash(shown).equals(PeerUri.keyHash(network.certificate()))) return true;
+      return new GroupMembers(group(), operators).contains(other.peer(), shown);
     }
 
     @Override
@@ -519,7 +528,7 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public int protocol() {
-      return Protocol.inUse(group());
+      return ProtocolVersion.groupVersion(group());
     }
 
     @Override
@@ -534,27 +543,27 @@ public final class ServerProcess implements AutoCloseable {
     }
   }
 
-  private final class Self implements ServerSelf {
+  private final class ProcessAdmin implements ServerAdmin {
     private final RoleService role;
 
-    Self(RoleService role) {
+    ProcessAdmin(RoleService role) {
       this.role = role;
     }
 
     @Override
-    public Reply.ServerFacts facts() {
-      return ServerProcess.this.facts();
+    public Reply.ServerInfo info() {
+      return ServerProcess.this.info();
     }
 
     @Override
-    public void renew(byte[] certificate) throws RefusedException, IOException {
+    public void renewCertificate(byte[] certificate) throws BackstayException, IOException {
       Path own = Path.of(config.certificateFile());
       // A node also looks after the certificate of the Temporal server on its host.
       boolean isOfTemporal =
           config.role() == Role.CATALOG
-              && !PeerUri.key(Pem.certificate(certificate, "the renewed certificate"))
-                  .equals(PeerUri.key(network.certificate()));
-      CertificateFiles.renew(
+              && !PeerUri.keyHash(Pem.parseCertificate(certificate, "the renewed certificate"))
+                  .equals(PeerUri.keyHash(network.certificate()));
+      CertificateFiles.installRenewed(
           isOfTemporal ? own.resolveSibling(Peer.TEMPORAL + ".crt") : own,
           Path.of(config.caFile()),
           certificate);
@@ -562,48 +571,48 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public void offerInvitation(String line) throws IOException {
-      directory.publish(INVITATION, line.getBytes(StandardCharsets.UTF_8));
+      directory.writeAtomically(INVITATION, line.getBytes(StandardCharsets.UTF_8));
     }
 
     @Override
-    public void keepKit(byte[] kit) throws IOException {
-      directory.publish(KIT_FILE, kit);
+    public void storeKit(byte[] kit) throws IOException {
+      directory.writeAtomically(KIT_FILE, kit);
     }
 
     @Override
     public byte[] copyOfCatalog() throws IOException {
-      Optional<CatalogCopy> own = role.ownCopy();
+      Optional<CatalogCopy> own = role.ownCatalogCopy();
       return own.isPresent() ? own.get().encode() : directory.read(CatalogCopy.FILE);
     }
 
     @Override
-    public void changeOperators(Signed list) throws RefusedException, IOException {
-      operators.follow(authority.authority().verifyOperators(list));
+    public void changeOperators(SignedContent list) throws BackstayException, IOException {
+      operators.updateIfNewer(verifier.signatureVerifier().verifyOperators(list));
       LOG.info("the group's list of operators has changed");
     }
 
     @Override
-    public GivenCommands givenCommands() {
-      return commands;
+    public AuditLog auditLog() {
+      return auditLog;
     }
 
     @Override
-    public Reply hear(Peer server, Command.SignOfLife sign, String address) {
-      Reply reply = living.answer(server.name(), sign, address);
+    public Reply handleHeartbeat(Peer server, Command.HostHeartbeat heartbeat, String address) {
+      Reply reply = heartbeatTracker.handleHeartbeat(server.name(), heartbeat, address);
       if (reply instanceof Reply.Done && server.role() == Role.CATALOG)
-        servers.catalogCalledFrom(address.substring(0, address.lastIndexOf(':')));
+        servers.recordCatalogHost(address.substring(0, address.lastIndexOf(':')));
       return reply;
     }
 
     @Override
-    public void rejoin(String history) throws RefusedException, IOException, InterruptedException {
-      servers.follow(history, role::leaveFor);
+    public void rejoin(String history) throws BackstayException, IOException, InterruptedException {
+      servers.adoptHistory(history, role::beforeHistorySwitch);
       LOG.warn("{} now follows history {} of the group", config.name(), history);
     }
   }
 
   private long certificateDaysLeft() {
-    return CertificateAuthority.daysLeft(network.certificate(), time.now());
+    return CertificateAuthority.daysLeft(network.certificate(), env.now());
   }
 
   /** Makes SIGTERM and SIGINT stop the process cleanly. */
@@ -614,10 +623,10 @@ public final class ServerProcess implements AutoCloseable {
   /**
    * Returns when the process has stopped.
    *
-   * @throws RefusedException if this server is an older clone and the original is running on
+   * @throws BackstayException if this server is an older clone and the original is running on
    *     another host, or if its role has failed
    */
-  public void awaitStop() throws InterruptedException, RefusedException {
+  public void awaitStop() throws InterruptedException, BackstayException {
     stopped.await();
     if (failure.isPresent()) throw failure.get();
   }
@@ -627,26 +636,27 @@ public final class ServerProcess implements AutoCloseable {
    *
    * @param reason what {@link #awaitStop} throws; empty if a restart is all that is needed
    */
-  public void stopFor(Optional<RefusedException> reason) {
-    if (phase.get() == Phase.STARTING || phase.get() == Phase.SERVING) failure = reason;
+  public void stopWithReason(Optional<BackstayException> reason) {
+    if (phase.get() == ServerPhase.STARTING || phase.get() == ServerPhase.SERVING) failure = reason;
     close();
   }
 
   /** Stops the process. Idempotent. */
   @Override
   public void close() {
-    Phase before = phase.getAndUpdate(now -> now == Phase.STOPPED ? now : Phase.STOPPING);
-    if (before == Phase.STOPPING || before == Phase.STOPPED) return;
+    ServerPhase before =
+        phase.getAndUpdate(now -> now == ServerPhase.STOPPED ? now : ServerPhase.STOPPING);
+    if (before == ServerPhase.STOPPING || before == ServerPhase.STOPPED) return;
     LOG.info("{} stops", config.name());
     tasks.forEach(PeriodicTask::stop);
-    conversations.ifPresent(Conversations::stopListening);
+    acceptor.ifPresent(ConnectionAcceptor::stopListening);
     service.ifPresent(this::stop);
-    conversations.ifPresent(Conversations::close);
+    acceptor.ifPresent(ConnectionAcceptor::close);
     servers.close();
-    health.ifPresent(PageServer::close);
+    health.ifPresent(HttpPageServer::close);
     network.close();
     metrics.close();
-    phase.set(Phase.STOPPED);
+    phase.set(ServerPhase.STOPPED);
     stopped.countDown();
   }
 

@@ -26,7 +26,7 @@ public final class FillRate {
    * @param bytes current size, or total number of appended bytes
    * @param nanos a monotonic timestamp
    */
-  public void sample(long bytes, long nanos) {
+  public void addSample(long bytes, long nanos) {
     double seconds = (nanos - lastNanos) / 1e9;
     if (begun && seconds <= 0) return;
     if (begun) {

@@ -1,8 +1,8 @@
 package io.backstay.space;
 
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,7 +26,7 @@ public final class InodeReserve {
 
   private final Directory server;
   private final int wanted;
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
 
   /** Number of reserve files, which are numbered from 0. */
   private final AtomicInteger held = new AtomicInteger();
@@ -39,14 +39,14 @@ public final class InodeReserve {
   /** Reserves as many inodes as possible, if the file system has a fixed inode count. */
   static InodeReserve open(Directory server) throws IOException {
     InodeReserve reserve = new InodeReserve(server, server.inodes().isPresent() ? FILES : 0);
-    if (reserve.wanted > 0 && server.has(DIRECTORY))
+    if (reserve.wanted > 0 && server.exists(DIRECTORY))
       reserve.held.set(server.child(DIRECTORY).list().size());
-    reserve.takeBack();
+    reserve.refill();
     return reserve;
   }
 
   /** Creates a file or directory, using a reserved inode if no other inode is free. */
-  <T> T create(SpaceReserve.Write<T> creation) throws IOException {
+  <T> T createWithReserve(SpaceReserve.RetryableWrite<T> creation) throws IOException {
     while (true) {
       try {
         return creation.run();
@@ -57,8 +57,8 @@ public final class InodeReserve {
   }
 
   private boolean releaseOne() throws IOException {
-    try (var _ = lock.hold()) {
-      if (held.get() == 0 || free() > 0) return false;
+    try (var _ = lock.acquire()) {
+      if (held.get() == 0 || freeInodes() > 0) return false;
       if (held.get() == wanted)
         LOG.warn("{}: the disk has no free inodes; using reserved ones", server.description());
       server.child(DIRECTORY).delete(Integer.toString(held.decrementAndGet()));
@@ -66,17 +66,17 @@ public final class InodeReserve {
     }
   }
 
-  void takeBack() {
+  void refill() {
     if (held.get() >= wanted) return;
-    try (var _ = lock.hold()) {
-      for (; held.get() < wanted && free() > LEFT_FREE; held.incrementAndGet())
-        server.child(DIRECTORY).append(Integer.toString(held.get())).close();
+    try (var _ = lock.acquire()) {
+      for (; held.get() < wanted && freeInodes() > LEFT_FREE; held.incrementAndGet())
+        server.child(DIRECTORY).openForAppend(Integer.toString(held.get())).close();
     } catch (IOException e) {
       LOG.debug("{}: could not reserve inodes: {}", server.description(), e.getMessage());
     }
   }
 
-  private long free() throws IOException {
-    return server.inodes().map(Inodes::free).orElse(Long.MAX_VALUE);
+  private long freeInodes() throws IOException {
+    return server.inodes().map(InodeCounts::free).orElse(Long.MAX_VALUE);
   }
 }

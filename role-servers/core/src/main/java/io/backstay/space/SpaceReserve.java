@@ -34,8 +34,8 @@ public final class SpaceReserve {
   private final long wantedBytes;
   private final long pieceBytes;
   private final ReentrantLock lock = new ReentrantLock();
-  private volatile long heldBytes;
-  private volatile BooleanSupplier unneeded = () -> false;
+  private volatile long reservedBytes;
+  private volatile BooleanSupplier reclaimer = () -> false;
 
   private SpaceReserve(Directory directory, long wantedBytes) {
     this.directory = directory;
@@ -57,74 +57,76 @@ public final class SpaceReserve {
   }
 
   private void begin() {
-    try (AppendFile file = directory.append(FILE)) {
+    try (AppendFile file = directory.openForAppend(FILE)) {
       if (file.sizeBytes() > wantedBytes) file.truncate(wantedBytes);
-      heldBytes = file.sizeBytes();
+      reservedBytes = file.sizeBytes();
       file.allocate(0);
     } catch (IOException e) {
       LOG.warn("{}: space cannot be reserved: {}", directory.description(), e.getMessage());
     }
-    takeBack();
-    if (heldBytes < wantedBytes)
+    refill();
+    if (reservedBytes < wantedBytes)
       LOG.warn(
           "{}: only {} of {} bytes could be reserved",
           directory.description(),
-          heldBytes,
+          reservedBytes,
           wantedBytes);
   }
 
   /**
    * @param delete deletes unneeded data; returns false if there is none
    */
-  void whenFull(BooleanSupplier delete) {
-    unneeded = delete;
+  void setReclaimer(BooleanSupplier delete) {
+    reclaimer = delete;
   }
 
   boolean deleteUnneeded() {
-    return unneeded.getAsBoolean();
+    return reclaimer.getAsBoolean();
   }
 
   /** Current size of the reserve. */
-  public long heldBytes() {
-    return heldBytes;
+  public long reservedBytes() {
+    return reservedBytes;
   }
 
   /** A write that may fail on a full disk. It is retried, so a failure must have no effect. */
-  interface Write<T> {
+  interface RetryableWrite<T> {
     T run() throws IOException;
   }
 
   /** Runs the write. While the disk is full, releases part of the reserve and retries. */
-  <T> T write(Write<T> write) throws IOException {
+  <T> T write(RetryableWrite<T> write) throws IOException {
     return write(0, write);
   }
 
-  /** Like {@link #write(Write)}, but for large files, which may use only half the reserve. */
-  <T> T writeLarge(Write<T> write) throws IOException {
+  /**
+   * Like {@link #write(RetryableWrite)}, but for large files, which may use only half the reserve.
+   */
+  <T> T writeLarge(RetryableWrite<T> write) throws IOException {
     return write(wantedBytes / 2, write);
   }
 
-  private <T> T write(long leftBytesMin, Write<T> write) throws IOException {
+  private <T> T write(long leftBytesMin, RetryableWrite<T> write) throws IOException {
     while (true) {
       try {
         return write.run();
       } catch (NoSpaceException e) {
-        if (!giveUpPiece(leftBytesMin)) throw e;
+        if (!releasePiece(leftBytesMin)) throw e;
       }
     }
   }
 
   /** Releases part of the reserve. Returns false if the reserve is already at the minimum. */
-  public boolean giveUpPiece(long leftBytesMin) {
+  public boolean releasePiece(long leftBytesMin) {
     lock.lock();
     try {
-      if (heldBytes <= leftBytesMin) return false;
-      if (heldBytes == wantedBytes)
+      if (reservedBytes <= leftBytesMin) return false;
+      if (reservedBytes == wantedBytes)
         LOG.warn("{}: the disk is full; using reserved space", directory.description());
-      long left = Math.max(0, heldBytes - pieceBytes);
-      try (AppendFile file = directory.append(FILE)) {
+      long left = Math.max(0, reservedBytes - pieceBytes);
+      try (AppendFile file = directory.openForAppend(FILE)) {
         file.truncate(Math.min(left, file.sizeBytes()));
-        heldBytes = left;
+        reservedBytes = left;
         // Some file systems make freed space available only when the change is durable.
         file.sync();
       }
@@ -141,19 +143,19 @@ public final class SpaceReserve {
    * Refills the reserve, as far as free space allows. Leaves some space free, so that small writes
    * do not always need the reserve.
    */
-  public void takeBack() {
-    if (heldBytes >= wantedBytes) return;
+  public void refill() {
+    if (reservedBytes >= wantedBytes) return;
     lock.lock();
     try {
-      long room = directory.usableBytes() - PIECES_LEFT * pieceBytes;
-      long bytes = Math.min(wantedBytes - heldBytes, room / BLOCK_BYTES * BLOCK_BYTES);
+      long space = directory.usableBytes() - PIECES_LEFT * pieceBytes;
+      long bytes = Math.min(wantedBytes - reservedBytes, space / BLOCK_BYTES * BLOCK_BYTES);
       if (bytes <= 0) return;
-      try (AppendFile file = directory.append(FILE)) {
+      try (AppendFile file = directory.openForAppend(FILE)) {
         file.allocate(bytes);
-        heldBytes = file.sizeBytes();
+        reservedBytes = file.sizeBytes();
       }
-      if (heldBytes >= wantedBytes)
-        LOG.info("{}: {} bytes are reserved", directory.description(), heldBytes);
+      if (reservedBytes >= wantedBytes)
+        LOG.info("{}: {} bytes are reserved", directory.description(), reservedBytes);
     } catch (IOException e) {
       LOG.debug("{}: could not reserve space: {}", directory.description(), e.getMessage());
     } finally {

@@ -10,8 +10,8 @@ import java.util.Optional;
  * write (rule K6).
  *
  * @param path final path of the restored volume
- * @param way how the path is written
- * @param identity of the written file or device, as in {@link io.backstay.seam.DeviceFacts}; empty
+ * @param mode how the path is written
+ * @param identity of the written file or device, as in {@link io.backstay.seam.DeviceInfo}; empty
  *     until the file is created
  * @param before previous content of the target
  * @param wasEmpty whether the target was initially empty
@@ -24,10 +24,10 @@ record TargetRecord(
     String volume,
     long gid,
     String path,
-    Way way,
+    WriteMode mode,
     String identity,
     long sizeBytes,
-    DeviceSink.Before before,
+    DeviceSink.InitialContent before,
     boolean wasEmpty,
     long durable,
     Progress progress,
@@ -40,15 +40,19 @@ record TargetRecord(
   }
 
   /** The method that keeps an incomplete target from looking complete. */
-  enum Way {
+  enum WriteMode {
     /** A new file has a temporary name until it is complete: {@link TargetRecord#PARTIAL}. */
     NEW_FILE,
     /**
-     * An existing file or device is written in place, with the first MiB last: {@link LateHead}.
+     * An existing file or device is written in place, with the first MiB last: {@link
+     * DeferredHeaderDevice}.
      */
     IN_PLACE,
-    /** A target that is too small for {@link LateHead} is written in place, in address order. */
-    PLAINLY
+    /**
+     * A target that is too small for {@link DeferredHeaderDevice} is written in place, in address
+     * order.
+     */
+    DIRECT
   }
 
   static final String PARTIAL = ".partial";
@@ -59,7 +63,7 @@ record TargetRecord(
   TargetRecord {
     Objects.requireNonNull(operation, "operation");
     Objects.requireNonNull(path, "path");
-    Objects.requireNonNull(way, "way");
+    Objects.requireNonNull(mode, "mode");
     Objects.requireNonNull(identity, "identity");
     Objects.requireNonNull(before, "before");
     Objects.requireNonNull(progress, "progress");
@@ -68,10 +72,10 @@ record TargetRecord(
 
   /** The path to write to until the restore is complete. */
   String writtenPath() {
-    return way == Way.NEW_FILE ? partial(path) : path;
+    return mode == WriteMode.NEW_FILE ? partialPath(path) : path;
   }
 
-  static String partial(String path) {
+  static String partialPath(String path) {
     int name = path.lastIndexOf('/') + 1;
     int end = Math.min(path.length(), name + NAME_CHARACTERS_MAX);
     return path.substring(0, end) + PARTIAL;
@@ -83,7 +87,7 @@ record TargetRecord(
         && gid == other.gid
         && sizeBytes == other.sizeBytes
         && path.equals(other.path)
-        && way == other.way;
+        && mode == other.mode;
   }
 
   /** Takes over the progress of an earlier restore of the same data. */
@@ -91,7 +95,7 @@ record TargetRecord(
     return with(earlier.identity, earlier.durable, earlier.progress, earlier.wasEmpty, changed);
   }
 
-  TargetRecord writing(String newIdentity, Instant now) {
+  TargetRecord asWriting(String newIdentity, Instant now) {
     return with(newIdentity, durable, Progress.WRITING, wasEmpty, now);
   }
 
@@ -99,7 +103,7 @@ record TargetRecord(
     return with(identity, upTo, progress, wasEmpty, now);
   }
 
-  TargetRecord complete(Instant now) {
+  TargetRecord asComplete(Instant now) {
     return with(identity, sizeBytes, Progress.COMPLETE, wasEmpty, now);
   }
 
@@ -110,7 +114,7 @@ record TargetRecord(
         volume,
         gid,
         path,
-        way,
+        mode,
         newIdentity,
         sizeBytes,
         before,

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 /** Writes ranges to a device. The caller must make them durable: {@link RangeSink#makeDurable}. */
 public final class DeviceSink {
   /** The content of the device before the first write. */
-  public enum Before {
+  public enum InitialContent {
     /** The device is all zero, so zero ranges need not be written. */
     ZEROES,
     /** The device may contain any data, so zero ranges must be written too. */
@@ -18,16 +18,16 @@ public final class DeviceSink {
   }
 
   private final BlockDevice device;
-  private final Before before;
+  private final InitialContent initialContent;
 
-  public DeviceSink(BlockDevice device, Before before) {
+  public DeviceSink(BlockDevice device, InitialContent initialContent) {
     this.device = device;
-    this.before = before;
+    this.initialContent = initialContent;
   }
 
   /** Writes the data blocks of a chunk, coalescing adjacent ones, and zeroes the gaps. */
   public void write(Message.ImageChunk chunk, ByteBuffer data) throws IOException {
-    int blocks = Payload.blocks(chunk.lengthBytes());
+    int blocks = Payload.blockCount(chunk.lengthBytes());
     int at = data.position();
     for (int i = 0; i < blocks; ) {
       boolean full = isData(chunk, i);
@@ -46,7 +46,7 @@ public final class DeviceSink {
   }
 
   public void zero(long offset, long lengthBytes) throws IOException {
-    if (before == Before.ZEROES) return;
+    if (initialContent == InitialContent.ZEROES) return;
     long tail = tail(offset, lengthBytes);
     if (lengthBytes > tail) device.zero(offset, lengthBytes - tail);
     if (tail > 0) overlay(offset + lengthBytes - tail, ByteBuffer.allocate((int) tail));
@@ -67,7 +67,7 @@ public final class DeviceSink {
   /** Writes the end of the image to a larger device, preserving the device's data beyond it. */
   private void overlay(long offset, ByteBuffer bytes) throws IOException {
     int length = (int) Math.min(device.alignmentBytes(), device.sizeBytes() - offset);
-    ByteBuffer block = BufferPool.aligned(length);
+    ByteBuffer block = BufferPool.allocateAligned(length);
     device.read(offset, block);
     device.write(offset, block.clear().put(0, bytes, bytes.position(), bytes.remaining()));
   }

@@ -1,8 +1,8 @@
 package io.backstay.transfer;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -21,19 +21,19 @@ import java.util.function.LongConsumer;
  * verified, and is not copied in memory.
  */
 public final class ImageReceiver {
-  private final Time time;
+  private final Env env;
   private final BufferPool pool;
-  private final ServerConfig.Transfers limits;
+  private final ServerConfig.TransferLimits limits;
 
-  public ImageReceiver(Time time, BufferPool pool, ServerConfig.Transfers limits) {
-    this.time = time;
+  public ImageReceiver(Env env, BufferPool pool, ServerConfig.TransferLimits limits) {
+    this.env = env;
     this.pool = pool;
     this.limits = limits;
   }
 
   /** Like the other {@code receive}, for an image with no data from an earlier pass. */
   public Message.ImageEnd receive(Channel channel, RangeSink sink, long from, long sizeBytes)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     return receive(channel, sink, new Message.ImageResume(from, Optional.empty()), sizeBytes);
   }
 
@@ -46,37 +46,38 @@ public final class ImageReceiver {
    */
   public Message.ImageEnd receive(
       Channel channel, RangeSink sink, Message.ImageResume resume, long sizeBytes)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     channel.send(Frame.of(resume));
-    return receiveAnswered(channel, sink, resume, sizeBytes, _ -> {});
+    return receiveAfterResume(channel, sink, resume, sizeBytes, _ -> {});
   }
 
   /**
    * Like {@link #receive}, but {@code resume} has already been sent.
    *
    * @param reached called after each message with the offset received so far
-   * @throws RefusedException if the sender cannot send the rest
+   * @throws BackstayException if the sender cannot send the rest
    */
-  public Message.ImageEnd receiveAnswered(
+  public Message.ImageEnd receiveAfterResume(
       Channel channel,
       RangeSink sink,
       Message.ImageResume resume,
       long sizeBytes,
       LongConsumer reached)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     RangeWriter writer =
-        new RangeWriter(time, sink, limits, resume.offset(), upTo -> sayDurable(channel, upTo));
+        new RangeWriter(env, sink, limits, resume.offset(), upTo -> sendDurable(channel, upTo));
     try {
       while (true) {
         Frame frame = channel.receive();
         switch (frame.message()) {
           case Message.ImageChunk chunk -> {
-            if (chunk.sameBlocks() != 0 && !sink.knowsBlocks())
+            if (chunk.sameBlocks() != 0 && !sink.hasUnchangedBlocks())
               throw new IOException("an incomplete range arrived at %d".formatted(chunk.offset()));
-            writer.accept(data(chunk, frame.payload(), sizeBytes));
+            writer.accept(toChunk(chunk, frame.payload(), sizeBytes));
           }
-          case Message.ImageZeroes zeroes -> writer.accept(zeroes(zeroes, sizeBytes));
-          case Message.ImageKept kept -> writer.accept(kept(kept, resume.compareBelow()));
+          case Message.ImageZeroes zeroes -> writer.accept(toZeroes(zeroes, sizeBytes));
+          case Message.ImageUnchanged unchanged ->
+              writer.accept(toUnchanged(unchanged, resume.compareBelow()));
           case Message.ImageEnd end -> {
             if (writer.position() != sizeBytes) {
               throw new IOException(
@@ -85,20 +86,21 @@ public final class ImageReceiver {
             writer.finish();
             return end;
           }
-          case Message.Answer(Reply.Refused refused) ->
-              throw new RefusedException(refused.refusal());
+          case Message.Response(Reply.Refused refused) ->
+              throw new BackstayException(refused.error());
           case Message other ->
-              throw new IOException("unexpected message in an image transfer: " + other.words());
+              throw new IOException(
+                  "unexpected message in an image transfer: " + other.description());
         }
         reached.accept(writer.position());
       }
-    } catch (RefusedException | IOException | InterruptedException | RuntimeException e) {
+    } catch (BackstayException | IOException | InterruptedException | RuntimeException e) {
       writer.close();
       throw e;
     }
   }
 
-  private static void sayDurable(Channel channel, long upTo) {
+  private static void sendDurable(Channel channel, long upTo) {
     try {
       channel.send(Frame.of(new Message.ImageDurable(upTo)));
     } catch (IOException e) {
@@ -108,7 +110,7 @@ public final class ImageReceiver {
     }
   }
 
-  private static Range.Zeroes zeroes(Message.ImageZeroes zeroes, long sizeBytes)
+  private static ImageRange.Zeroes toZeroes(Message.ImageZeroes zeroes, long sizeBytes)
       throws IOException {
     // Compared by subtraction, because the sum may overflow.
     if (zeroes.lengthBytes() > sizeBytes - zeroes.offset()) {
@@ -116,29 +118,31 @@ public final class ImageReceiver {
           "the zeroes at offset %d extend beyond the end of the image (%d bytes)"
               .formatted(zeroes.offset(), sizeBytes));
     }
-    return new Range.Zeroes(zeroes.offset(), zeroes.lengthBytes());
+    return new ImageRange.Zeroes(zeroes.offset(), zeroes.lengthBytes());
   }
 
-  private static Range.Kept kept(Message.ImageKept kept, long below) throws IOException {
-    if (kept.offset() < 0 || kept.lengthBytes() > below - kept.offset())
+  private static ImageRange.Unchanged toUnchanged(Message.ImageUnchanged unchanged, long below)
+      throws IOException {
+    if (unchanged.offset() < 0 || unchanged.lengthBytes() > below - unchanged.offset())
       throw new IOException(
-          "the kept range at offset %d must end at or before %d".formatted(kept.offset(), below));
-    return new Range.Kept(kept.offset(), kept.lengthBytes());
+          "the kept range at offset %d must end at or before %d"
+              .formatted(unchanged.offset(), below));
+    return new ImageRange.Unchanged(unchanged.offset(), unchanged.lengthBytes());
   }
 
   /** Takes ownership of the payload. */
-  private Range.Chunk data(Message.ImageChunk chunk, Payload payload, long sizeBytes)
+  private ImageRange.Chunk toChunk(Message.ImageChunk chunk, Payload payload, long sizeBytes)
       throws IOException, InterruptedException {
     Payload taken = payload;
-    boolean kept = false;
+    boolean unchanged = false;
     try {
       requireFit(chunk, payload, sizeBytes);
       taken = inAlignedMemory(payload);
       requireUndamaged(chunk, taken);
-      kept = true;
-      return new Range.Chunk(chunk, taken);
+      unchanged = true;
+      return new ImageRange.Chunk(chunk, taken);
     } finally {
-      if (!kept) taken.close();
+      if (!unchanged) taken.close();
     }
   }
 
@@ -154,10 +158,10 @@ public final class ImageReceiver {
   /** Replaces the payload with an aligned copy, unless it is already aligned for direct I/O. */
   private Payload inAlignedMemory(Payload payload) throws InterruptedException {
     if (BufferPool.isAligned(payload.bytes())) return payload;
-    BufferPool.Lease lease = pool.take();
+    BufferPool.Lease lease = pool.acquire();
     ByteBuffer aligned = lease.buffer().clear().limit(payload.sizeBytes());
     aligned.put(payload.bytes()).flip();
-    Payload copy = Payload.received(aligned, payload.checksums(), lease::close);
+    Payload copy = Payload.wrap(aligned, payload.checksums(), lease::close);
     payload.close();
     return copy;
   }

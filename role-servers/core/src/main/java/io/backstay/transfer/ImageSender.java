@@ -1,8 +1,8 @@
 package io.backstay.transfer;
 
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -19,77 +19,83 @@ import java.util.concurrent.ExecutionException;
  * address order. Meanwhile, the receiver reports its durable progress.
  */
 public final class ImageSender {
-  private final Time time;
+  private final Env env;
   private final BufferPool pool;
   private final RangeSource source;
-  private final Transfer transfer;
-  private final Pace pace;
+  private final TransferListener transfer;
+  private final RateLimiter rateLimiter;
 
   /**
    * @param bytesPerSecondMax 0 for no limit
    */
   public ImageSender(
-      Time time, BufferPool pool, RangeSource source, Transfer transfer, long bytesPerSecondMax) {
-    this.time = time;
+      Env env,
+      BufferPool pool,
+      RangeSource source,
+      TransferListener transfer,
+      long bytesPerSecondMax) {
+    this.env = env;
     this.pool = pool;
     this.source = source;
     this.transfer = transfer;
-    this.pace = new Pace(time, bytesPerSecondMax);
+    this.rateLimiter = new RateLimiter(env, bytesPerSecondMax);
   }
 
   /** Creates the last message of the stream, after all ranges were sent. */
-  public interface Ending {
-    Message.ImageEnd end() throws RefusedException, IOException, InterruptedException;
+  public interface EndMessageFactory {
+    Message.ImageEnd create() throws BackstayException, IOException, InterruptedException;
   }
 
   /** Like the other {@code send}, for a receiver with no data from an earlier pass. */
-  public Message.Committed send(Channel channel, long from, Ending ending)
-      throws RefusedException, IOException, InterruptedException {
-    return send(channel, new Message.ImageResume(from, Optional.empty()), ending);
+  public Message.Committed send(Channel channel, long from, EndMessageFactory messageFactory)
+      throws BackstayException, IOException, InterruptedException {
+    return send(channel, new Message.ImageResume(from, Optional.empty()), messageFactory);
   }
 
   /**
    * Sends the ranges from the {@code resume} position onward, skipping those that the receiver
    * already has (rule X5). Waits until the receiver has committed the image.
    *
-   * @throws RefusedException if the receiver refuses or the operation is stopped
+   * @throws BackstayException if the receiver refuses or the operation is stopped
    */
-  public Message.Committed send(Channel channel, Message.ImageResume resume, Ending ending)
-      throws RefusedException, IOException, InterruptedException {
+  public Message.Committed send(
+      Channel channel, Message.ImageResume resume, EndMessageFactory messageFactory)
+      throws BackstayException, IOException, InterruptedException {
     long from = resume.offset();
     CompletableFuture<Message> outcome = new CompletableFuture<>();
     ReceiverHashes hashes = new ReceiverHashes();
-    time.fork("acknowledgements", () -> receive(channel, hashes, outcome));
-    try (Prefetch prefetch = new Prefetch(time, pool, source, from)) {
-      Range.Zeroes zeroes =
-          new Range.Zeroes(from, 0); // accumulated; sent before the next non-zero range
-      for (Optional<Range> range; !outcome.isDone() && (range = prefetch.next()).isPresent(); ) {
-        Range next = range.get();
-        if (next instanceof Range.Zeroes) {
-          zeroes = new Range.Zeroes(zeroes.offset(), next.end() - zeroes.offset());
+    env.fork("acknowledgements", () -> receive(channel, hashes, outcome));
+    try (RangePrefetcher prefetch = new RangePrefetcher(env, pool, source, from)) {
+      ImageRange.Zeroes zeroes =
+          new ImageRange.Zeroes(from, 0); // accumulated; sent before the next non-zero range
+      for (Optional<ImageRange> range;
+          !outcome.isDone() && (range = prefetch.next()).isPresent(); ) {
+        ImageRange next = range.get();
+        if (next instanceof ImageRange.Zeroes) {
+          zeroes = new ImageRange.Zeroes(zeroes.offset(), next.end() - zeroes.offset());
           continue;
         }
         sendZeroes(channel, zeroes, hashes);
-        zeroes = new Range.Zeroes(next.end(), 0);
-        if (next instanceof Range.Kept kept) {
-          hashes.skip(kept.end());
-          keep(channel, kept);
-        } else if (next instanceof Range.Chunk data) {
+        zeroes = new ImageRange.Zeroes(next.end(), 0);
+        if (next instanceof ImageRange.Unchanged unchanged) {
+          hashes.skip(unchanged.end());
+          sendUnchanged(channel, unchanged);
+        } else if (next instanceof ImageRange.Chunk data) {
           sendChanged(channel, data, data.offset() < resume.compareBelow(), hashes);
         }
       }
       if (!outcome.isDone()) {
         sendZeroes(channel, zeroes, hashes);
-        channel.send(Frame.of(ending.end()));
+        channel.send(Frame.of(messageFactory.create()));
       }
     } catch (ChannelClosedException e) {
       // The receiver's last message says why it closed the connection, but the reading thread may
       // not have seen that message yet.
     }
-    return committed(outcome);
+    return awaitCommitted(outcome);
   }
 
-  private void sendZeroes(Channel channel, Range.Zeroes zeroes, ReceiverHashes hashes)
+  private void sendZeroes(Channel channel, ImageRange.Zeroes zeroes, ReceiverHashes hashes)
       throws IOException, InterruptedException {
     if (zeroes.lengthBytes() == 0) return;
     hashes.skip(zeroes.end());
@@ -102,20 +108,22 @@ public final class ImageSender {
    * @param compares whether the receiver sends hashes for this range
    */
   private void sendChanged(
-      Channel channel, Range.Chunk data, boolean compares, ReceiverHashes hashes)
-      throws RefusedException, IOException, InterruptedException {
-    Optional<ReceiverHashes.Has> has = compares ? there(data, hashes) : Optional.empty();
-    if (has.isPresent() && has.get().isSame(data)) {
+      Channel channel, ImageRange.Chunk data, boolean compares, ReceiverHashes hashes)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<ReceiverHashes.RangeDigest> digest =
+        compares ? receiverDigest(data, hashes) : Optional.empty();
+    if (digest.isPresent() && digest.get().matches(data)) {
       try (var _ = data.payload()) {
-        keep(channel, new Range.Kept(data.offset(), data.lengthBytes()));
+        sendUnchanged(channel, new ImageRange.Unchanged(data.offset(), data.lengthBytes()));
       }
     } else {
-      sendData(channel, data.without(has.map(one -> one.sameBlocks(data)).orElse(0)));
+      sendData(
+          channel, data.withoutBlocks(digest.map(one -> one.matchingBlockMask(data)).orElse(0)));
     }
   }
 
-  private static Optional<ReceiverHashes.Has> there(Range.Chunk data, ReceiverHashes hashes)
-      throws InterruptedException {
+  private static Optional<ReceiverHashes.RangeDigest> receiverDigest(
+      ImageRange.Chunk data, ReceiverHashes hashes) throws InterruptedException {
     try {
       return hashes.take(data.offset());
     } catch (InterruptedException e) {
@@ -124,18 +132,18 @@ public final class ImageSender {
     }
   }
 
-  private void keep(Channel channel, Range.Kept range)
-      throws RefusedException, IOException, InterruptedException {
-    transfer.checkpoint();
-    channel.send(Frame.of(new Message.ImageKept(range.offset(), (int) range.lengthBytes())));
+  private void sendUnchanged(Channel channel, ImageRange.Unchanged range)
+      throws BackstayException, IOException, InterruptedException {
+    transfer.throwIfStopped();
+    channel.send(Frame.of(new Message.ImageUnchanged(range.offset(), (int) range.lengthBytes())));
   }
 
-  private void sendData(Channel channel, Range.Chunk data)
-      throws RefusedException, IOException, InterruptedException {
+  private void sendData(Channel channel, ImageRange.Chunk data)
+      throws BackstayException, IOException, InterruptedException {
     int bytes = data.payload().sizeBytes();
-    ImageCopy.passOrClose(data, transfer, pace);
+    LocalImageCopier.throttleOrClose(data, transfer, rateLimiter);
     channel.send(new Frame(data.chunk(), data.payload()));
-    transfer.moved(data.end(), bytes);
+    transfer.onTransferred(data.end(), bytes);
   }
 
   private void receive(Channel channel, ReceiverHashes hashes, CompletableFuture<Message> outcome) {
@@ -143,9 +151,9 @@ public final class ImageSender {
       while (true) {
         Message message = channel.receive().message();
         if (message instanceof Message.ImageDurable durable) {
-          transfer.durable(durable.upTo());
+          transfer.onDurable(durable.upTo());
         } else if (message instanceof Message.ImageHashes more) {
-          hashes.heard(more);
+          hashes.add(more);
         } else {
           outcome.complete(message);
           return;
@@ -157,18 +165,20 @@ public final class ImageSender {
       outcome.completeExceptionally(e);
       Thread.currentThread().interrupt();
     } finally {
-      hashes.end();
+      hashes.finish();
     }
   }
 
-  private static Message.Committed committed(CompletableFuture<Message> outcome)
-      throws RefusedException, IOException, InterruptedException {
+  private static Message.Committed awaitCommitted(CompletableFuture<Message> outcome)
+      throws BackstayException, IOException, InterruptedException {
     try {
       return switch (outcome.get()) {
         case Message.Committed committed -> committed;
-        case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
+        case Message.Response(Reply.Refused refused) ->
+            throw new BackstayException(refused.error());
         case Message other ->
-            throw new IOException("unexpected reply from the image receiver: " + other.words());
+            throw new IOException(
+                "unexpected reply from the image receiver: " + other.description());
       };
     } catch (ExecutionException e) {
       if (e.getCause() instanceof IOException io) throw io;

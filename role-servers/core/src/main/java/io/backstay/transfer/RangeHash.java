@@ -39,11 +39,11 @@ public final class RangeHash {
 
   /** Computes the hash of a whole range from its data blocks. */
   public static Bytes of(ImageChunk chunk, ByteBuffer dataBlocks) {
-    return of(whole(chunk, dataBlocks));
+    return of(expandRange(chunk, dataBlocks));
   }
 
   /** Rebuilds the whole range from its data blocks. */
-  public static ByteBuffer whole(ImageChunk chunk, ByteBuffer dataBlocks) {
+  public static ByteBuffer expandRange(ImageChunk chunk, ByteBuffer dataBlocks) {
     if (chunk.payloadBytes() == chunk.lengthBytes()) return dataBlocks;
     ByteBuffer whole = ByteBuffer.allocate(chunk.lengthBytes());
     int at = dataBlocks.position();
@@ -57,7 +57,7 @@ public final class RangeHash {
   }
 
   /** CRC32C of each {@link #PIECE_BYTES} of the remaining bytes. The last block may be shorter. */
-  public static Bytes ofPieces(ByteBuffer bytes) {
+  public static Bytes pieceChecksums(ByteBuffer bytes) {
     int pieces = (bytes.remaining() + PIECE_BYTES - 1) / PIECE_BYTES;
     ByteBuffer checksums = ByteBuffer.allocate(Integer.BYTES * pieces);
     CRC32C crc = new CRC32C();

@@ -16,7 +16,7 @@ public interface RangeSink {
   void write(Message.ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException;
 
   /** Whether the sink already has the unchanged blocks omitted from a chunk (rule H4). */
-  default boolean knowsBlocks() {
+  default boolean hasUnchangedBlocks() {
     return false;
   }
 
@@ -27,7 +27,7 @@ public interface RangeSink {
    * Keeps a range's data from an earlier pass, because it matches the source (rule X5). Called in
    * address order.
    */
-  default void keep(long offset, long lengthBytes) throws IOException {
+  default void keepUnchanged(long offset, long lengthBytes) throws IOException {
     throw new IOException(
         "cannot keep the range at offset %d: there is no earlier data".formatted(offset));
   }

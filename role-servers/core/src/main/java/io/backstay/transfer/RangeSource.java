@@ -27,5 +27,5 @@ public interface RangeSource {
    * @param lease owned by this method from now on; released with the payload, or immediately if the
    *     range is all zeroes or the read fails
    */
-  Range read(long offset, BufferPool.Lease lease) throws IOException;
+  ImageRange read(long offset, BufferPool.Lease lease) throws IOException;
 }

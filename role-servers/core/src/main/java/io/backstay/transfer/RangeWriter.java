@@ -1,8 +1,8 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -25,14 +25,14 @@ public final class RangeWriter {
   /** Number of ranges that are written in parallel. */
   private static final int IN_FLIGHT = 6;
 
-  private final Time time;
+  private final Env env;
   private final RangeSink sink;
-  private final ServerConfig.Transfers limits;
+  private final ServerConfig.TransferLimits limits;
   private final LongConsumer durableListener;
-  private final Gate flushNow;
+  private final WakeSignal flushNow;
   private final Thread flusher;
 
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private final ArrayDeque<Slot> inFlight = new ArrayDeque<>();
   private long accepted;
@@ -44,7 +44,7 @@ public final class RangeWriter {
   private static final class Slot {
     private final long end;
     private boolean written;
-    private boolean over;
+    private boolean finished;
 
     private Slot(long end) {
       this.end = end;
@@ -56,25 +56,25 @@ public final class RangeWriter {
    * @param durableListener called on the flushing thread with each new durable position
    */
   public RangeWriter(
-      Time time,
+      Env env,
       RangeSink sink,
-      ServerConfig.Transfers limits,
+      ServerConfig.TransferLimits limits,
       long from,
       LongConsumer durableListener) {
-    this.time = time;
+    this.env = env;
     this.sink = sink;
     this.limits = limits;
     this.durableListener = durableListener;
     this.accepted = from;
     this.completed = from;
     this.durable = from;
-    this.flushNow = time.gate();
-    this.flusher = time.fork("flush", this::flushUntilFinished);
+    this.flushNow = env.newSignal();
+    this.flusher = env.fork("flush", this::flushUntilFinished);
   }
 
   /** The offset at which the next range must start. */
   public long position() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return accepted;
     }
   }
@@ -85,20 +85,20 @@ public final class RangeWriter {
    *
    * @throws IOException if this or an earlier range could not be written or flushed
    */
-  public void accept(Range range) throws IOException, InterruptedException {
+  public void accept(ImageRange range) throws IOException, InterruptedException {
     switch (range) {
-      case Range.Zeroes zeroes -> {
-        Slot slot = open(zeroes);
+      case ImageRange.Zeroes zeroes -> {
+        Slot slot = reserveSlot(zeroes);
         write(slot, () -> sink.zero(zeroes.offset(), zeroes.lengthBytes()));
       }
-      case Range.Kept kept -> {
-        Slot slot = open(kept);
-        write(slot, () -> sink.keep(kept.offset(), kept.lengthBytes()));
+      case ImageRange.Unchanged unchanged -> {
+        Slot slot = reserveSlot(unchanged);
+        write(slot, () -> sink.keepUnchanged(unchanged.offset(), unchanged.lengthBytes()));
       }
-      case Range.Chunk data -> {
+      case ImageRange.Chunk data -> {
         try {
-          Slot slot = open(data);
-          time.fork("write", () -> write(slot, data));
+          Slot slot = reserveSlot(data);
+          env.fork("write", () -> write(slot, data));
         } catch (IOException | InterruptedException | RuntimeException e) {
           data.payload().close();
           throw e;
@@ -107,8 +107,8 @@ public final class RangeWriter {
     }
   }
 
-  private Slot open(Range range) throws IOException, InterruptedException {
-    try (var _ = lock.hold()) {
+  private Slot reserveSlot(ImageRange range) throws IOException, InterruptedException {
+    try (var _ = lock.acquire()) {
       if (range.offset() != accepted) {
         throw new IOException(
             "got a range at %d, expected one at %d".formatted(range.offset(), accepted));
@@ -122,7 +122,7 @@ public final class RangeWriter {
     }
   }
 
-  private interface Writing {
+  private interface WriteAction {
     void run() throws IOException;
   }
 
@@ -130,7 +130,7 @@ public final class RangeWriter {
    * Releases the memory before reporting the range as written, so that all buffers have been
    * returned when the writer is closed.
    */
-  private void write(Slot slot, Range.Chunk data) {
+  private void write(Slot slot, ImageRange.Chunk data) {
     write(
         slot,
         () -> {
@@ -140,29 +140,29 @@ public final class RangeWriter {
         });
   }
 
-  private void write(Slot slot, Writing writing) {
+  private void write(Slot slot, WriteAction writing) {
     try {
       writing.run();
-      settle(slot, Optional.empty());
+      completeSlot(slot, Optional.empty());
     } catch (IOException | RuntimeException e) {
-      settle(slot, Optional.of(e));
+      completeSlot(slot, Optional.of(e));
     } catch (Error e) { // out of memory, for example: the waiting thread must get the error
-      settle(slot, Optional.of(new IllegalStateException("cannot write a range", e)));
+      completeSlot(slot, Optional.of(new IllegalStateException("cannot write a range", e)));
       throw e;
     }
   }
 
-  private void settle(Slot slot, Optional<Exception> failed) {
+  private void completeSlot(Slot slot, Optional<Exception> failed) {
     boolean enough;
-    try (var _ = lock.hold()) {
-      slot.over = true;
+    try (var _ = lock.acquire()) {
+      slot.finished = true;
       slot.written = failed.isEmpty();
       failure = failure.or(() -> failed);
       while (!inFlight.isEmpty() && inFlight.peek().written) completed = inFlight.poll().end;
       enough = completed - durable >= limits.durableEveryBytes();
       changed.signalAll();
     }
-    if (enough) flushNow.open();
+    if (enough) flushNow.signal();
   }
 
   /**
@@ -172,7 +172,7 @@ public final class RangeWriter {
    */
   public void finish() throws IOException, InterruptedException {
     close();
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       throwFailure();
     }
   }
@@ -182,11 +182,11 @@ public final class RangeWriter {
    * sent again after a lost connection.
    */
   public void close() throws InterruptedException {
-    try (var _ = lock.hold()) {
-      while (inFlight.stream().anyMatch(slot -> !slot.over)) changed.await();
+    try (var _ = lock.acquire()) {
+      while (inFlight.stream().anyMatch(slot -> !slot.finished)) changed.await();
       finishing = true;
     }
-    flushNow.open();
+    flushNow.signal();
     flusher.join();
   }
 
@@ -199,7 +199,7 @@ public final class RangeWriter {
       for (boolean last = false; !last; ) {
         flushNow.await(Duration.ofMillis(limits.durableEveryMillis()));
         long upTo;
-        try (var _ = lock.hold()) {
+        try (var _ = lock.acquire()) {
           last = finishing;
           upTo = completed;
         }
@@ -214,13 +214,13 @@ public final class RangeWriter {
   private boolean flush(long upTo) {
     try {
       sink.makeDurable(upTo);
-      try (var _ = lock.hold()) {
+      try (var _ = lock.acquire()) {
         durable = upTo;
       }
       durableListener.accept(upTo);
       return true;
     } catch (IOException | RuntimeException e) {
-      try (var _ = lock.hold()) {
+      try (var _ = lock.acquire()) {
         failure = failure.or(() -> Optional.of(e));
         changed.signalAll();
         return false;

@@ -1,7 +1,7 @@
 package io.backstay.transfer;
 
 import io.backstay.model.Bytes;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
@@ -16,22 +16,22 @@ final class ReceiverHashes {
   private static final int CHECKSUMS_BYTES =
       ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK * Integer.BYTES;
 
-  private final Guard lock = new Guard();
-  private final Condition heard = lock.newCondition();
+  private final CloseableLock lock = new CloseableLock();
+  private final Condition add = lock.newCondition();
 
   /** Received messages, keyed by first range. The receiver may be far ahead of the sender. */
-  private final TreeMap<Long, Told> told = new TreeMap<>();
+  private final TreeMap<Long, HashBatch> batches = new TreeMap<>();
 
   /** Hashes below this offset are no longer needed. */
-  private long asked;
+  private long requested;
 
   /** Offset of the newest message. All hashes below it have arrived. */
   private long reached;
 
-  private boolean over;
+  private boolean finished;
 
-  private record Told(ByteBuffer hashes, ByteBuffer checksums) {
-    Optional<Has> range(long index) {
+  private record HashBatch(ByteBuffer hashes, ByteBuffer checksums) {
+    Optional<RangeDigest> range(long index) {
       if (index >= hashes.capacity() / ImageChunk.HASH_BYTES) return Optional.empty();
       int i = (int) index;
       byte[] hash = new byte[ImageChunk.HASH_BYTES];
@@ -40,7 +40,7 @@ final class ReceiverHashes {
           checksums.capacity() == 0
               ? Optional.empty()
               : Optional.of(checksums.slice(i * CHECKSUMS_BYTES, CHECKSUMS_BYTES));
-      return Optional.of(new Has(Bytes.of(hash), blocks));
+      return Optional.of(new RangeDigest(Bytes.of(hash), blocks));
     }
   }
 
@@ -50,13 +50,13 @@ final class ReceiverHashes {
    * @param checksums CRC32C of each of its blocks; empty if the range must be sent whole when it
    *     differs
    */
-  record Has(Bytes hash, Optional<ByteBuffer> checksums) {
-    boolean isSame(Range.Chunk data) {
+  record RangeDigest(Bytes hash, Optional<ByteBuffer> checksums) {
+    boolean matches(ImageRange.Chunk data) {
       return hash.equals(data.chunk().sourceHash());
     }
 
     /** Compares a changed range block by block: bit i is set if block i has the same checksum. */
-    int sameBlocks(Range.Chunk data) {
+    int matchingBlockMask(ImageRange.Chunk data) {
       if (checksums.isEmpty()) return 0;
       int same = 0;
       int[] mine = data.payload().checksums();
@@ -68,32 +68,32 @@ final class ReceiverHashes {
     }
   }
 
-  void heard(Message.ImageHashes message) {
+  void add(Message.ImageHashes message) {
     long ranges = message.hashes().toArray().length / ImageChunk.HASH_BYTES;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       reached = message.offset();
-      heard.signalAll();
-      if (message.offset() + ranges * ImageChunk.RANGE_BYTES <= asked) return;
-      told.put(
+      add.signalAll();
+      if (message.offset() + ranges * ImageChunk.RANGE_BYTES <= requested) return;
+      batches.put(
           message.offset(),
-          new Told(
+          new HashBatch(
               ByteBuffer.wrap(message.hashes().toArray()),
               ByteBuffer.wrap(message.checksums().toArray())));
     }
   }
 
   void skip(long below) {
-    try (var _ = lock.hold()) {
-      asked = below;
-      Long first = told.floorKey(below);
-      if (first != null) told.headMap(first).clear();
+    try (var _ = lock.acquire()) {
+      requested = below;
+      Long first = batches.floorKey(below);
+      if (first != null) batches.headMap(first).clear();
     }
   }
 
-  void end() {
-    try (var _ = lock.hold()) {
-      over = true;
-      heard.signalAll();
+  void finish() {
+    try (var _ = lock.acquire()) {
+      finished = true;
+      add.signalAll();
     }
   }
 
@@ -101,18 +101,18 @@ final class ReceiverHashes {
    * The receiver's hashes for the range at this offset. Call in address order. Empty if the
    * receiver omitted the range or will send no more hashes.
    */
-  Optional<Has> take(long offset) throws InterruptedException {
-    try (var _ = lock.holdInterruptibly()) {
+  Optional<RangeDigest> take(long offset) throws InterruptedException {
+    try (var _ = lock.acquireInterruptibly()) {
       while (true) {
-        Map.Entry<Long, Told> last = told.floorEntry(offset);
+        Map.Entry<Long, HashBatch> last = batches.floorEntry(offset);
         if (last != null) {
-          told.headMap(last.getKey()).clear();
+          batches.headMap(last.getKey()).clear();
           long index = (offset - last.getKey()) / ImageChunk.RANGE_BYTES;
-          Optional<Has> range = last.getValue().range(index);
+          Optional<RangeDigest> range = last.getValue().range(index);
           if (range.isPresent()) return range;
         }
-        if (over || offset < reached) return Optional.empty();
-        heard.await();
+        if (finished || offset < reached) return Optional.empty();
+        add.await();
       }
     }
   }

@@ -1,7 +1,7 @@
 package io.backstay.transfer;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
@@ -20,47 +20,48 @@ import java.util.function.BooleanSupplier;
  *
  * @param stopped whether to stop; checked while waiting for the rate limit
  */
-public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, BooleanSupplier stopped) {
+public record WdiffTransfer(
+    Channel channel, BufferPool pool, RateLimiter rateLimiter, BooleanSupplier stopped) {
   /** Opens the data of a wdiff on demand. */
-  public interface File {
+  public interface WdiffSupplier {
     BlockDevice open() throws IOException;
   }
 
   /** Offers a diff and sends it if the archive wants it. Returns the archive's last response. */
-  public WdiffVerdict offer(DiffSidecar sidecar, File file)
-      throws RefusedException, IOException, InterruptedException {
+  public WdiffVerdict offer(DiffSidecar sidecar, WdiffSupplier wdiffSupplier)
+      throws BackstayException, IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffOffer(Bytes.of(sidecar.encode()))));
-    WdiffVerdict verdict = verdict(sidecar);
+    WdiffVerdict verdict = receiveVerdict(sidecar);
     if (verdict.verdict() != WdiffVerdict.Verdict.ACCEPT) return verdict;
     try {
-      send(file, sidecar.fileBytes());
+      send(wdiffSupplier, sidecar.fileBytes());
     } catch (ChannelClosedException e) {
       // If the archive's last message has arrived, it explains why the connection was closed.
     }
-    verdict = verdict(sidecar);
+    verdict = receiveVerdict(sidecar);
     if (verdict.verdict() == WdiffVerdict.Verdict.ACCEPT)
-      throw new IOException("%s was accepted twice".formatted(sidecar.diff(true)));
+      throw new IOException("%s was accepted twice".formatted(sidecar.toDiff(true)));
     return verdict;
   }
 
-  private WdiffVerdict verdict(DiffSidecar sidecar)
-      throws RefusedException, IOException, InterruptedException {
+  private WdiffVerdict receiveVerdict(DiffSidecar sidecar)
+      throws BackstayException, IOException, InterruptedException {
     return switch (channel.receive().message()) {
       case WdiffVerdict verdict
           when verdict.session() == sidecar.session().number()
-              && verdict.gid() == sidecar.end().gid() ->
+              && verdict.gid() == sidecar.endCut().gid() ->
           verdict;
-      case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
+      case Message.Response(Reply.Refused refused) -> throw new BackstayException(refused.error());
       case Message other ->
           throw new IOException(
-              "unexpected reply to %s: %s".formatted(sidecar.diff(true), other.words()));
+              "unexpected reply to %s: %s".formatted(sidecar.toDiff(true), other.description()));
     };
   }
 
-  private void send(File wdiff, long fileBytes) throws IOException, InterruptedException {
+  private void send(WdiffSupplier wdiff, long fileBytes) throws IOException, InterruptedException {
     try (BlockDevice file = wdiff.open()) {
       for (long at = 0; at < fileBytes; ) {
-        BufferPool.Lease lease = pool.take();
+        BufferPool.Lease lease = pool.acquire();
         Payload payload;
         try {
           int length = (int) Math.min(pool.bufferBytes(), fileBytes - at);
@@ -73,7 +74,7 @@ public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, Boolean
         long offset = at;
         at += payload.sizeBytes();
         try {
-          pace.await(payload.sizeBytes(), stopped);
+          rateLimiter.acquire(payload.sizeBytes(), stopped);
         } catch (InterruptedException e) {
           payload.close();
           throw e;

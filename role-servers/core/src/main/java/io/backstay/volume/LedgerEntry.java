@@ -1,15 +1,15 @@
 package io.backstay.volume;
 
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.Refusal;
 import io.backstay.model.RequestingRun;
-import io.backstay.model.Waiting;
+import io.backstay.model.WaitReason;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
@@ -22,21 +22,21 @@ import java.util.Optional;
  * @param work the original request; its grant is checked once, and is ignored when requests are
  *     compared
  * @param epoch the epoch of the run's reservation; 0 if the operation uses a hold instead
- * @param asker the run that sent the last start command
+ * @param requester the run that sent the last start command
  * @param result present when DONE
- * @param refusal present when REFUSED
+ * @param error present when REFUSED
  */
 public record LedgerEntry(
     String operation,
     Work work,
     long epoch,
-    RequestingRun asker,
+    RequestingRun requester,
     State state,
     Progress progress,
     Instant started,
     Instant changed,
     Optional<WorkResult> result,
-    Optional<Refusal> refusal) {
+    Optional<ErrorInfo> error) {
 
   /**
    * Byte counts as in {@link OperationReport}.
@@ -59,19 +59,19 @@ public record LedgerEntry(
   public LedgerEntry {
     Objects.requireNonNull(operation, "operation");
     Objects.requireNonNull(work, "work");
-    Objects.requireNonNull(asker, "asker");
+    Objects.requireNonNull(requester, "requester");
     Objects.requireNonNull(state, "state");
     Objects.requireNonNull(progress, "progress");
     Objects.requireNonNull(started, "started");
     Objects.requireNonNull(changed, "changed");
   }
 
-  static LedgerEntry begin(Command.Start start, Instant now) {
+  static LedgerEntry begin(Command.StartOperation start, Instant now) {
     return new LedgerEntry(
         start.operation(),
         start.work(),
         start.epoch(),
-        start.asker(),
+        start.requester(),
         State.RUNNING,
         Progress.NONE,
         now,
@@ -82,49 +82,50 @@ public record LedgerEntry(
 
   LedgerEntry with(Progress newProgress, Instant now) {
     return new LedgerEntry(
-        operation, work, epoch, asker, state, newProgress, started, now, result, refusal);
+        operation, work, epoch, requester, state, newProgress, started, now, result, error);
   }
 
   LedgerEntry with(State newState, Instant now) {
     return new LedgerEntry(
-        operation, work, epoch, asker, newState, progress, started, now, result, refusal);
+        operation, work, epoch, requester, newState, progress, started, now, result, error);
   }
 
-  LedgerEntry done(WorkResult done, Instant now) {
+  LedgerEntry withResult(WorkResult done, Instant now) {
     return new LedgerEntry(
         operation,
         work,
         epoch,
-        asker,
+        requester,
         State.DONE,
         progress,
         started,
         now,
         Optional.of(done),
-        refusal);
+        error);
   }
 
   /** Records damage that the server has found without being asked. */
-  public static LedgerEntry found(Command.Start start, Refusal damage, Instant now) {
-    return begin(start, now).refused(damage, now);
+  public static LedgerEntry ofDetectedDamage(
+      Command.StartOperation start, ErrorInfo damage, Instant now) {
+    return begin(start, now).withError(damage, now);
   }
 
-  LedgerEntry refused(Refusal why, Instant now) {
+  LedgerEntry withError(ErrorInfo reason, Instant now) {
     return new LedgerEntry(
         operation,
         work,
         epoch,
-        asker,
+        requester,
         State.REFUSED,
         progress,
         started,
         now,
         result,
-        Optional.of(why));
+        Optional.of(reason));
   }
 
   /** A number that increases with durable progress, even across restarts (rule G6). */
-  long position() {
+  long progressPosition() {
     return countsFromZero() ? changed.toEpochMilli() : progress.bytesDone();
   }
 
@@ -136,24 +137,25 @@ public record LedgerEntry(
     };
   }
 
-  Stability.Resumed resumed(String volume) {
-    return new Stability.Resumed(work.kind().word(), volume, asker.workflowId());
+  StabilityInfo.ResumedWork toResumedWork(String volume) {
+    return new StabilityInfo.ResumedWork(
+        work.kind().externalName(), volume, requester.workflowId());
   }
 
   boolean hasSameWork(Work other) {
     return Cbor.hash(work.withoutGrant()).equals(Cbor.hash(other.withoutGrant()));
   }
 
-  OperationReport report(String volume, String server) {
-    return report(volume, server, "", Optional.empty(), Optional.empty());
+  OperationReport toReport(String volume, String server) {
+    return toReport(volume, server, "", Optional.empty(), Optional.empty());
   }
 
-  OperationReport report(
+  OperationReport toReport(
       String volume,
       String server,
       String step,
-      Optional<Waiting> waiting,
-      Optional<OperationReport.Obstacle> obstacle) {
+      Optional<WaitReason> waiting,
+      Optional<OperationReport.AttemptFailure> obstacle) {
     return new OperationReport(
         operation,
         work.kind(),
@@ -169,8 +171,8 @@ public record LedgerEntry(
         changed,
         waiting,
         result,
-        refusal,
-        asker,
+        error,
+        requester,
         obstacle);
   }
 
@@ -179,7 +181,7 @@ public record LedgerEntry(
    * before a reset. The cause may since have been fixed, so the work is repeated. A retry by the
    * same run just gets the response it missed.
    */
-  boolean isFailureOfEarlierRun(RequestingRun asking) {
-    return (state == State.REFUSED || state == State.CANCELLED) && !asker.equals(asking);
+  boolean isFailureOfEarlierRun(RequestingRun requesting) {
+    return (state == State.REFUSED || state == State.CANCELLED) && !requester.equals(requesting);
   }
 }

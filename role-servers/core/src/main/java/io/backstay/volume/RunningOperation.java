@@ -1,14 +1,14 @@
 package io.backstay.volume;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Waiting;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
-import io.backstay.server.CrashGuard;
-import io.backstay.transfer.Transfer;
+import io.backstay.model.WaitReason;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
+import io.backstay.server.CrashLoopBreaker;
+import io.backstay.transfer.TransferListener;
 import io.backstay.wire.UnreachableException;
 import java.time.Duration;
 import java.time.Instant;
@@ -18,44 +18,45 @@ import java.util.concurrent.CountDownLatch;
 
 /**
  * A running operation: its progress, why it is waiting, and any request to stop. It never stops in
- * the middle of a write, only at a {@link #checkpoint} or when a resource that it is blocked on is
- * closed ({@link #whenStopped}).
+ * the middle of a write, only at a {@link #throwIfStopped} or when a resource that it is blocked on
+ * is closed ({@link #closeOnStop}).
  */
-public final class RunningOperation implements Transfer {
+public final class RunningOperation implements TransferListener {
 
-  enum Stop {
+  enum StopReason {
     CANCELLED,
     SUPERSEDED,
     PARKED,
     /** The server is stopping: the entry stays RUNNING and is resumed after the restart. */
-    SERVER
+    SHUTDOWN
   }
 
-  private final Time time;
+  private final Env env;
   private final String volume;
-  private final Gate wake;
+  private final WakeSignal wake;
   private final LedgerEntry entry;
-  private final CrashGuard.Watched crashes;
+  private final CrashLoopBreaker.TrackedWork crashTracker;
   private long watchedNanos;
   private long done;
   private long total;
   private long sent;
   private long resent;
   private long movedUpTo;
-  private Optional<Long> startedAt;
+  private Optional<Long> startOffset;
   private Instant lastProgress;
   private String step = "starting";
-  private Optional<Waiting> waiting = Optional.empty();
-  private Optional<OperationReport.Obstacle> obstacle = Optional.empty();
+  private Optional<WaitReason> waiting = Optional.empty();
+  private Optional<OperationReport.AttemptFailure> obstacle = Optional.empty();
   private long blockedAtBytes;
-  private Optional<Stop> stop = Optional.empty();
-  private boolean serverStops;
+  private Optional<StopReason> stop = Optional.empty();
+  private boolean isServerStopping;
   private Optional<AutoCloseable> interruptible = Optional.empty();
-  private final CountDownLatch over = new CountDownLatch(1);
+  private final CountDownLatch markFinished = new CountDownLatch(1);
 
-  RunningOperation(Time time, String volume, LedgerEntry entry, CrashGuard.Watched crashes) {
-    this.crashes = crashes;
-    this.time = time;
+  RunningOperation(
+      Env env, String volume, LedgerEntry entry, CrashLoopBreaker.TrackedWork crashTracker) {
+    this.crashTracker = crashTracker;
+    this.env = env;
     this.volume = volume;
     this.entry = entry;
     this.done = entry.progress().bytesDone();
@@ -63,13 +64,13 @@ public final class RunningOperation implements Transfer {
     this.sent = entry.progress().bytesSent();
     this.resent = entry.progress().bytesResent();
     this.movedUpTo = entry.progress().movedUpTo();
-    this.startedAt = entry.progress().startedAt();
+    this.startOffset = entry.progress().startedAt();
     this.lastProgress = entry.changed();
-    this.watchedNanos = time.nanos();
-    this.wake = time.gate();
+    this.watchedNanos = env.nanoTime();
+    this.wake = env.newSignal();
   }
 
-  public String operation() {
+  public String operationId() {
     return entry.operation();
   }
 
@@ -81,18 +82,18 @@ public final class RunningOperation implements Transfer {
     return entry;
   }
 
-  CrashGuard.Watched crashes() {
-    return crashes;
+  CrashLoopBreaker.TrackedWork crashTracker() {
+    return crashTracker;
   }
 
   /** Time since the operation first started, including any server downtime. */
-  public double seconds() {
-    return Duration.between(entry.started(), time.now()).toMillis() / 1000.0;
+  public double elapsedSeconds() {
+    return Duration.between(entry.started(), env.now()).toMillis() / 1000.0;
   }
 
-  synchronized LedgerEntry current() {
+  synchronized LedgerEntry currentEntry() {
     return entry.with(
-        new LedgerEntry.Progress(done, total, sent, resent, movedUpTo, startedAt), lastProgress);
+        new LedgerEntry.Progress(done, total, sent, resent, movedUpTo, startOffset), lastProgress);
   }
 
   public synchronized long bytesSent() {
@@ -100,7 +101,7 @@ public final class RunningOperation implements Transfer {
   }
 
   /** Payload bytes transferred by this process, not counting earlier processes. */
-  synchronized long bytesMovedHere() {
+  synchronized long bytesSentByProcess() {
     return sent - entry.progress().bytesSent();
   }
 
@@ -115,8 +116,8 @@ public final class RunningOperation implements Transfer {
   }
 
   /** The offset at which the first attempt started. */
-  public synchronized long startedAt() {
-    return startedAt.orElse(0L);
+  public synchronized long startOffset() {
+    return startOffset.orElse(0L);
   }
 
   /** All data before this offset is durable, even across a server restart. */
@@ -125,44 +126,44 @@ public final class RunningOperation implements Transfer {
   }
 
   /** Called when an attempt starts at this offset. All data before it is durable. */
-  public void beginAt(long offset) {
-    if (!entry.countsFromZero()) crashes.continuesAt(offset);
-    began(offset);
+  public void beginAttemptAt(long offset) {
+    if (!entry.countsFromZero()) crashTracker.recordResumePosition(offset);
+    recordStart(offset);
   }
 
-  private synchronized void began(long offset) {
-    if (startedAt.isEmpty()) startedAt = Optional.of(offset);
+  private synchronized void recordStart(long offset) {
+    if (startOffset.isEmpty()) startOffset = Optional.of(offset);
     movedUpTo = Math.max(movedUpTo, offset);
     done = offset;
     waiting = Optional.empty();
   }
 
   @Override
-  public synchronized void moved(long upTo, long bytes) {
+  public synchronized void onTransferred(long upTo, long bytes) {
     sent += bytes;
     if (upTo <= movedUpTo) resent += bytes;
     movedUpTo = Math.max(movedUpTo, upTo);
   }
 
   @Override
-  public synchronized void durable(long upTo) {
+  public synchronized void onDurable(long upTo) {
     if (upTo == done) return;
     done = upTo;
-    lastProgress = time.now();
+    lastProgress = env.now();
     waiting = Optional.empty();
   }
 
   @Override
-  public synchronized void checkpoint() throws RefusedException {
+  public synchronized void throwIfStopped() throws BackstayException {
     if (stop.isEmpty()) return;
-    throw new RefusedException(
+    throw new BackstayException(
         switch (stop.get()) {
-          case CANCELLED, PARKED, SERVER ->
-              Refusal.of(RefusalCode.CANCELLED, "the operation was stopped: " + stop.get());
+          case CANCELLED, PARKED, SHUTDOWN ->
+              ErrorInfo.of(ErrorCode.CANCELLED, "the operation was stopped: " + stop.get());
           case SUPERSEDED ->
-              Refusal.of(
-                      RefusalCode.SUPERSEDED, "a run with a higher epoch has taken over the volume")
-                  .attempted(operation());
+              ErrorInfo.of(
+                      ErrorCode.SUPERSEDED, "a run with a higher epoch has taken over the volume")
+                  .attempted(operationId());
         });
   }
 
@@ -170,7 +171,7 @@ public final class RunningOperation implements Transfer {
    * Registers an object that is closed when the operation is told to stop. Replaces any earlier
    * object. If a stop was already requested, the object is closed immediately.
    */
-  public void whenStopped(AutoCloseable closeable) {
+  public void closeOnStop(AutoCloseable closeable) {
     boolean now;
     synchronized (this) {
       interruptible = Optional.of(closeable);
@@ -179,14 +180,14 @@ public final class RunningOperation implements Transfer {
     if (now) close(closeable);
   }
 
-  void stop(Stop why) {
+  void stop(StopReason reason) {
     Optional<AutoCloseable> closeable;
     synchronized (this) {
-      serverStops |= why == Stop.SERVER;
+      isServerStopping |= reason == StopReason.SHUTDOWN;
       closeable = stop.isPresent() ? Optional.empty() : interruptible;
-      if (stop.isEmpty()) stop = Optional.of(why);
+      if (stop.isEmpty()) stop = Optional.of(reason);
     }
-    wake.open();
+    wake.signal();
     closeable.ifPresent(RunningOperation::close);
   }
 
@@ -199,77 +200,78 @@ public final class RunningOperation implements Transfer {
   }
 
   /** Whether the server is stopping, even if a cancel or other stop request came first. */
-  synchronized boolean serverStops() {
-    return serverStops;
+  synchronized boolean isServerStopping() {
+    return isServerStopping;
   }
 
-  synchronized Optional<Stop> stopped() {
+  synchronized Optional<StopReason> stopReason() {
     return stop;
   }
 
   /** Reports the reason, then sleeps until the delay expires or the operation must stop. */
-  void waitFor(String cause, Duration delay) throws InterruptedException {
-    waitFor(Optional.empty(), cause, delay);
+  void awaitRetry(String cause, Duration delay) throws InterruptedException {
+    awaitRetry(Optional.empty(), cause, delay);
   }
 
   /** Reports a failed attempt, then sleeps until the delay expires or the operation must stop. */
-  void waitFor(Throwable failure, Duration delay) throws InterruptedException {
-    waitFor(UnreachableException.serverOf(failure), UnreachableException.reasonOf(failure), delay);
+  void awaitRetry(Throwable failure, Duration delay) throws InterruptedException {
+    awaitRetry(
+        UnreachableException.serverOf(failure), UnreachableException.reasonOf(failure), delay);
   }
 
-  private void waitFor(Optional<String> server, String cause, Duration delay)
+  private void awaitRetry(Optional<String> server, String cause, Duration delay)
       throws InterruptedException {
     synchronized (this) {
       if (waiting
           .filter(known -> known.server().equals(server) && known.cause().equals(cause))
           .isEmpty())
         waiting =
-            Optional.of(new Waiting(server, time.now().truncatedTo(ChronoUnit.SECONDS), cause));
+            Optional.of(new WaitReason(server, env.now().truncatedTo(ChronoUnit.SECONDS), cause));
     }
     wake.await(delay);
   }
 
   /** The obstacle is reported until the operation makes progress or fails in a different way. */
-  synchronized void blockedBy(Optional<OperationReport.Obstacle> found) {
+  synchronized void setObstacle(Optional<OperationReport.AttemptFailure> found) {
     obstacle = found;
-    blockedAtBytes = current().progress().bytesDone();
+    blockedAtBytes = currentEntry().progress().bytesDone();
   }
 
   synchronized OperationReport report(String server) {
-    LedgerEntry now = current();
+    LedgerEntry now = currentEntry();
     if (now.progress().bytesDone() > blockedAtBytes) obstacle = Optional.empty();
-    return now.report(volume(), server, step(), waiting, obstacle);
+    return now.toReport(volume(), server, step(), waiting, obstacle);
   }
 
   synchronized void stopWaiting() {
     waiting = Optional.empty();
   }
 
-  synchronized void watched() {
-    watchedNanos = time.nanos();
+  synchronized void markWatched() {
+    watchedNanos = env.nanoTime();
   }
 
   synchronized boolean wasWatchedWithin(Duration duration) {
-    return time.nanos() - watchedNanos < duration.toNanos();
+    return env.nanoTime() - watchedNanos < duration.toNanos();
   }
 
   synchronized String step() {
     return step;
   }
 
-  synchronized Optional<Waiting> waiting() {
+  synchronized Optional<WaitReason> waiting() {
     return waiting;
   }
 
-  void over() {
-    over.countDown();
+  void markFinished() {
+    markFinished.countDown();
   }
 
-  boolean isOver() {
-    return over.getCount() == 0;
+  boolean isFinished() {
+    return markFinished.getCount() == 0;
   }
 
-  void awaitOver() throws InterruptedException {
-    over.await();
+  void awaitFinished() throws InterruptedException {
+    markFinished.await();
   }
 }

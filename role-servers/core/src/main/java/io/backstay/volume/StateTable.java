@@ -1,10 +1,10 @@
 package io.backstay.volume;
 
-import io.backstay.model.Exclusion;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -18,67 +18,74 @@ import java.util.stream.Collectors;
  *
  * @param role title in the document, such as "storage, plain volume"
  */
-public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
+public record StateTable<S extends Enum<S>>(String role, List<Transition<S>> transitions) {
 
-  public record Row<S extends Enum<S>>(S from, OperationKind operation, S to) {}
+  public record Transition<S extends Enum<S>>(S from, OperationKind operation, S to) {}
 
   public StateTable {
-    rows = List.copyOf(rows);
-    for (Row<S> row : rows) {
+    transitions = List.copyOf(transitions);
+    for (Transition<S> transition : transitions) {
       long same =
-          rows.stream().filter(r -> r.from == row.from && r.operation == row.operation).count();
-      if (same != 1) throw new IllegalArgumentException("%s: two rows for %s".formatted(role, row));
+          transitions.stream()
+              .filter(r -> r.from == transition.from && r.operation == transition.operation)
+              .count();
+      if (same != 1)
+        throw new IllegalArgumentException("%s: two rows for %s".formatted(role, transition));
     }
   }
 
   /** The row for this state and operation. */
-  public Optional<Row<S>> row(S from, OperationKind operation) {
-    return rows.stream().filter(row -> row.from == from && row.operation == operation).findFirst();
+  public Optional<Transition<S>> findTransition(S from, OperationKind operation) {
+    return transitions.stream()
+        .filter(transition -> transition.from == from && transition.operation == operation)
+        .findFirst();
   }
 
   /**
    * Returns the row that allows the operation to start now. All operations are checked here.
    *
    * @param running operations that are running on the volume
-   * @throws RefusedException naming the state or the running operation that prevents the start
+   * @throws BackstayException naming the state or the running operation that prevents the start
    */
-  public Row<S> admit(
+  public Transition<S> admit(
       String volume, S from, OperationKind operation, Collection<OperationKind> running)
-      throws RefusedException {
-    String attempted = "%s of %s".formatted(operation.word(), volume);
+      throws BackstayException {
+    String attempted = "%s of %s".formatted(operation.externalName(), volume);
     Optional<OperationKind> other =
-        running.stream().filter(kind -> !Exclusion.mayRunBeside(operation, kind)).findFirst();
+        running.stream()
+            .filter(kind -> !ConcurrencyRules.canRunConcurrently(operation, kind))
+            .findFirst();
     // Retention runs unattended every day, so conflicts that involve it wait instead of failing
     // (rule G4).
     if (other.isPresent()
         && (operation == OperationKind.RETAIN || other.get() == OperationKind.RETAIN))
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.BUSY,
-                  "%s of %s must finish first".formatted(other.get().word(), volume))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.BUSY,
+                  "%s of %s must finish first".formatted(other.get().externalName(), volume))
               .attempted(attempted)
               .next("wait: the run continues automatically"));
     if (other.isPresent()) {
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.WRONG_STATE,
-                  "not possible while %s is running".formatted(other.get().word()))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.WRONG_STATE,
+                  "not possible while %s is running".formatted(other.get().externalName()))
               .attempted(attempted)
               .found("state %s, running: %s".formatted(from, running))
               .next("wait for that operation, or cancel it (see backstay run list)"));
     }
-    Optional<Row<S>> row = row(from, operation);
+    Optional<Transition<S>> row = findTransition(from, operation);
     if (row.isPresent()) return row.get();
     String allowed =
-        rows.stream()
+        transitions.stream()
             .filter(r -> r.operation == operation)
             .map(r -> r.from.name())
             .collect(Collectors.joining(" or "));
-    throw new RefusedException(
-        Refusal.of(
+    throw new BackstayException(
+        ErrorInfo.of(
                 from.name().equals("CLEAR") && operation != OperationKind.ADD_VOLUME
-                    ? RefusalCode.UNKNOWN_VOLUME
-                    : RefusalCode.WRONG_STATE,
+                    ? ErrorCode.UNKNOWN_VOLUME
+                    : ErrorCode.WRONG_STATE,
                 allowed.isEmpty()
                     ? "the volume is in state %s, but this kind of volume never supports the operation"
                         .formatted(from)

@@ -1,7 +1,7 @@
 package io.backstay.volume;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -18,25 +18,25 @@ public interface VolumeMetadata<M extends VolumeMetadata<M>> {
   Enum<?> state();
 
   /** The newest signed protection record. Empty if the volume is unknown. */
-  Optional<Signed> signed();
+  Optional<SignedContent> signed();
 
   /** The content of {@link #signed}. */
-  Optional<ProtectionRecord> record();
+  Optional<VolumeRecord> record();
 
-  Ledger ledger();
+  OperationLedger ledger();
 
-  M with(Ledger ledger);
+  M withLedger(OperationLedger ledger);
 
   /**
    * Records that an operation has finished. A role overrides this to keep information for longer
    * than the ledger does (rule G11).
    */
-  default M ended(LedgerEntry entry, Instant now) {
-    return with(ledger().with(entry, now));
+  default M withFinished(LedgerEntry entry, Instant now) {
+    return withLedger(ledger().withEntry(entry, now));
   }
 
   /** A copy of this metadata under a quarantine name; empty for roles that never quarantine. */
-  default Optional<M> named(String volume) {
+  default Optional<M> withQuarantineName(String volume) {
     return Optional.empty();
   }
 }

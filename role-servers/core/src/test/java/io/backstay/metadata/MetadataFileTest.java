@@ -34,7 +34,7 @@ class MetadataFileTest {
   record Sample(String volume, long gid, Optional<String> label) {}
 
   private void put(String content) throws IOException {
-    directory.publish("metadata", content.getBytes(StandardCharsets.UTF_8));
+    directory.writeAtomically("metadata", content.getBytes(StandardCharsets.UTF_8));
   }
 
   @Test
@@ -76,7 +76,7 @@ class MetadataFileTest {
     assertThatThrownBy(file::load)
         .isNotInstanceOf(DamagedMetadataException.class)
         .hasMessageContaining("Nothing was changed. Use the release that wrote the file");
-    assertThatThrownBy(new TwinFile<>(directory, "metadata", Sample.class)::load)
+    assertThatThrownBy(new MirroredFile<>(directory, "metadata", Sample.class)::load)
         .isInstanceOf(UnsupportedFormatException.class);
     assertThat(directory.list()).containsExactly("metadata");
   }

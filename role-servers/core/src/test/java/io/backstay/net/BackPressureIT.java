@@ -3,7 +3,7 @@ package io.backstay.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
@@ -52,24 +52,24 @@ class BackPressureIT {
     flood.awaitBlocked();
 
     assertThat(flood.sent()).isLessThan(FRAMES);
-    int queued = Math.toIntExact(Limits.DEFAULT.queuedBytes() / FRAME_BYTES);
+    int queued = Math.toIntExact(NetworkLimits.DEFAULT.queuedBytes() / FRAME_BYTES);
     for (int i = 0; i < FRAMES; i++) {
       // The queued frames and the one being received. The reader closes its payload immediately.
-      assertThat(archive.payloadBuffersTaken()).isLessThanOrEqualTo(queued + 1);
+      assertThat(archive.payloadBuffersInUse()).isLessThanOrEqualTo(queued + 1);
       pair.server().receive().payload().close();
     }
     flood.awaitDone();
     assertThat(flood.heldMax() * (long) FRAME_BYTES)
-        .isLessThanOrEqualTo(Limits.DEFAULT.sendingBytes() + FRAME_BYTES);
-    assertThat(archive.payloadBuffersTaken()).isZero();
+        .isLessThanOrEqualTo(NetworkLimits.DEFAULT.sendingBytes() + FRAME_BYTES);
+    assertThat(archive.payloadBuffersInUse()).isZero();
   }
 
   @Test
   void manyConnectionsShareOneLimitAndAllMakeProgress() throws Exception {
     int connections = 6;
     int budget = 8;
-    Limits narrow =
-        new Limits(
+    NetworkLimits narrow =
+        new NetworkLimits(
             Duration.ofSeconds(5),
             Duration.ofSeconds(24),
             16,
@@ -90,7 +90,7 @@ class BackPressureIT {
       assertThat(taker.get()).isLessThanOrEqualTo(budget);
     }
     for (Flood flood : floods) flood.awaitDone();
-    assertThat(archive.payloadBuffersTaken()).isZero();
+    assertThat(archive.payloadBuffersInUse()).isZero();
   }
 
   /**
@@ -115,14 +115,14 @@ class BackPressureIT {
   /** Reads all frames on its own thread. Returns the highest number of buffers in use. */
   private static CompletableFuture<Integer> takeAll(Channel from, NettyNetwork memory) {
     CompletableFuture<Integer> most = new CompletableFuture<>();
-    Time.system()
+    Env.system()
         .fork(
             "taker",
             () -> {
               int seen = 0;
               try {
                 for (int i = 0; i < FRAMES; i++) {
-                  seen = Math.max(seen, memory.payloadBuffersTaken());
+                  seen = Math.max(seen, memory.payloadBuffersInUse());
                   from.receive().payload().close();
                 }
                 most.complete(seen);
@@ -144,7 +144,7 @@ class BackPressureIT {
     Flood(CertifiedGroup.Pair pair) {
       ByteBuffer content = ByteBuffer.allocateDirect(FRAME_BYTES);
       thread =
-          Time.system()
+          Env.system()
               .fork(
                   "flood",
                   () -> {

@@ -3,7 +3,7 @@ package io.backstay.net;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Network;
 import java.io.IOException;
@@ -20,33 +20,33 @@ public final class CertifiedGroup implements AutoCloseable {
   private final ArrayDeque<NettyNetwork> networks = new ArrayDeque<>();
 
   public CertifiedGroup(String name, Path directory) throws IOException {
-    this(name, directory, Time.system());
+    this(name, directory, Env.system());
   }
 
   /**
-   * @param time the CA's clock; if it is in the past, the certificates have expired
+   * @param env the CA's clock; if it is in the past, the certificates have expired
    */
-  public CertifiedGroup(String name, Path directory, Time time) throws IOException {
+  public CertifiedGroup(String name, Path directory, Env env) throws IOException {
     this.name = name;
     this.directory = directory;
-    this.ca = CertificateAuthority.create(directory, name, time);
+    this.ca = CertificateAuthority.create(directory, name, env);
   }
 
   public CertificateAuthority ca() {
     return ca;
   }
 
-  public Credentials credentials(String member, Role role) throws IOException {
+  public TlsCredentials credentials(String member, Role role) throws IOException {
     CertificateFiles files = ca.issue(member, role, directory);
-    return new Credentials(name, files.certificate(), files.key(), ca.certificateFile());
+    return new TlsCredentials(name, files.certificate(), files.key(), ca.certificateFile());
   }
 
   public NettyNetwork network(String member, Role role) throws IOException {
-    return network(credentials(member, role), Limits.DEFAULT);
+    return network(credentials(member, role), NetworkLimits.DEFAULT);
   }
 
-  NettyNetwork network(Credentials credentials, Limits limits) throws IOException {
-    NettyNetwork network = new NettyNetwork(credentials, Time.system(), limits);
+  NettyNetwork network(TlsCredentials credentials, NetworkLimits limits) throws IOException {
+    NettyNetwork network = new NettyNetwork(credentials, Env.system(), limits);
     networks.push(network);
     return network;
   }

@@ -3,7 +3,7 @@ package io.backstay.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Sample;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
@@ -65,7 +65,7 @@ class FuzzIT {
     archive = group.network("a0", Role.ARCHIVE);
     listener = archive.listen(CertifiedGroup.ANY_PORT);
     member = tlsOf(group.credentials("s1", Role.STORAGE));
-    Time.system().fork("accept", this::serveEverybody);
+    Env.system().fork("accept", this::serveEverybody);
     healthy = new HealthyConnection(group.network("s0", Role.STORAGE).connect(listener.address()));
   }
 
@@ -108,7 +108,7 @@ class FuzzIT {
         }
       }
       // Unauthenticated peers cause only a limited number of lines (rule U6).
-      checkNothingElseWasHarmed(log, leaks, LimitedLog.LINES);
+      checkNothingElseWasHarmed(log, leaks, RateLimitedLogger.LINES);
     }
   }
 
@@ -121,8 +121,8 @@ class FuzzIT {
         .allSatisfy(line -> assertThat(line).contains("127.0.0.1:"));
     healthy.stop();
     group.close();
-    assertThat(archive.payloadBuffersTaken()).as("seed %d", seed).isZero();
-    assertThat(archive.socketBuffersTaken()).as("seed %d", seed).isZero();
+    assertThat(archive.payloadBuffersInUse()).as("seed %d", seed).isZero();
+    assertThat(archive.socketBuffersInUse()).as("seed %d", seed).isZero();
     for (int i = 0; i < 3; i++) {
       System.gc();
       ByteBufAllocator.DEFAULT.directBuffer(16).release();
@@ -199,7 +199,7 @@ class FuzzIT {
     try {
       while (true) {
         Channel channel = listener.accept();
-        Time.system().fork("echo", () -> echo(channel));
+        Env.system().fork("echo", () -> echo(channel));
       }
     } catch (IOException | InterruptedException closed) {
       assertThat(closed).isInstanceOf(ChannelClosedException.class);
@@ -225,7 +225,7 @@ class FuzzIT {
     private final CompletableFuture<Long> rounds = new CompletableFuture<>();
 
     HealthyConnection(Channel channel) {
-      Time.system()
+      Env.system()
           .fork(
               "healthy",
               () -> {
@@ -258,7 +258,7 @@ class FuzzIT {
     }
   }
 
-  static SSLContext tlsOf(Credentials credentials) throws Exception {
+  static SSLContext tlsOf(TlsCredentials credentials) throws Exception {
     KeyStore own = KeyStore.getInstance(KeyStore.getDefaultType());
     own.load(null, null);
     own.setKeyEntry(

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -14,14 +14,14 @@ import java.util.concurrent.CountDownLatch;
  * neither side is notified, as with an unplugged cable.
  */
 final class HaltingWire implements AutoCloseable {
-  private final ServerSocket door = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+  private final ServerSocket endpoint = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
   private final CountDownLatch closed = new CountDownLatch(1);
   private volatile boolean halted;
 
   HaltingWire(String target) throws IOException {
     HostPort to = HostPort.parse(target);
     fork(() -> {
-      try (Socket near = door.accept();
+      try (Socket near = endpoint.accept();
           Socket far = new Socket(to.host(), to.port())) {
         fork(() -> carry(near, far));
         carry(far, near);
@@ -31,7 +31,7 @@ final class HaltingWire implements AutoCloseable {
   }
 
   String address() {
-    return "127.0.0.1:" + door.getLocalPort();
+    return "127.0.0.1:" + endpoint.getLocalPort();
   }
 
   void halt() {
@@ -53,7 +53,7 @@ final class HaltingWire implements AutoCloseable {
   }
 
   private static void fork(Carrying carrying) {
-    Time.system()
+    Env.system()
         .fork(
             "wire",
             () -> {
@@ -68,6 +68,6 @@ final class HaltingWire implements AutoCloseable {
   @Override
   public void close() throws IOException {
     closed.countDown();
-    door.close();
+    endpoint.close();
   }
 }

@@ -4,7 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.Condition;
@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 /** The warnings that one package logs while this is open. They are not printed. */
 final class LoggedWarnings extends AppenderBase<ILoggingEvent> implements AutoCloseable {
   private final Logger logger;
-  private final Guard guard = new Guard();
-  private final Condition added = guard.newCondition();
+  private final CloseableLock lock = new CloseableLock();
+  private final Condition added = lock.newCondition();
   private final List<String> lines = new ArrayList<>();
 
   LoggedWarnings(String name) {
@@ -28,7 +28,7 @@ final class LoggedWarnings extends AppenderBase<ILoggingEvent> implements AutoCl
   @Override
   protected void append(ILoggingEvent event) {
     if (!event.getLevel().isGreaterOrEqual(Level.WARN)) return;
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       lines.add(event.getFormattedMessage());
       added.signalAll();
     }
@@ -36,7 +36,7 @@ final class LoggedWarnings extends AppenderBase<ILoggingEvent> implements AutoCl
 
   /** Waits until there is such a line. */
   String await(Predicate<String> wanted) throws InterruptedException {
-    try (var _ = guard.holdInterruptibly()) {
+    try (var _ = lock.acquireInterruptibly()) {
       while (true) {
         for (String line : lines) if (wanted.test(line)) return line;
         added.await();
@@ -46,13 +46,13 @@ final class LoggedWarnings extends AppenderBase<ILoggingEvent> implements AutoCl
 
   /** Waits until there are this many lines. */
   void awaitCount(int wanted) throws InterruptedException {
-    try (var _ = guard.holdInterruptibly()) {
+    try (var _ = lock.acquireInterruptibly()) {
       while (lines.size() < wanted) added.await();
     }
   }
 
   List<String> all() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       return List.copyOf(lines);
     }
   }

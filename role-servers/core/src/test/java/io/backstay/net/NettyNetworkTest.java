@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Role;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Network;
-import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.NotListeningException;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import java.lang.foreign.MemorySegment;
@@ -75,7 +75,7 @@ class NettyNetworkTest {
           .isZero();
     }
     assertThat(pair.server().receive().message()).isEqualTo(new Message.ImageDurable(3));
-    assertThat(archive.payloadBuffersTaken()).isZero();
+    assertThat(archive.payloadBuffersInUse()).isZero();
   }
 
   @Test
@@ -101,8 +101,8 @@ class NettyNetworkTest {
 
   @Test
   void framesThatArrivedBeforeTheCloseStillReachAFullReceiver() throws Exception {
-    Limits oneAtATime =
-        new Limits(Duration.ofSeconds(5), Duration.ofSeconds(24), 8, 8, 1, 1 << 20, 1);
+    NetworkLimits oneAtATime =
+        new NetworkLimits(Duration.ofSeconds(5), Duration.ofSeconds(24), 8, 8, 1, 1 << 20, 1);
     NettyNetwork narrow = group.network(group.credentials("a1", Role.ARCHIVE), oneAtATime);
     CertifiedGroup.Pair pair =
         CertifiedGroup.Pair.connect(storage, narrow.listen(CertifiedGroup.ANY_PORT));
@@ -121,7 +121,7 @@ class NettyNetworkTest {
       received.payload().close();
     }
     assertThatThrownBy(() -> pair.server().receive()).isInstanceOf(ChannelClosedException.class);
-    assertThat(narrow.payloadBuffersTaken()).isZero();
+    assertThat(narrow.payloadBuffersInUse()).isZero();
   }
 
   @Test
@@ -146,7 +146,7 @@ class NettyNetworkTest {
     String address = listener.address();
     listener.close();
     assertThatThrownBy(() -> storage.connect(address))
-        .isInstanceOf(NobodyListensException.class)
+        .isInstanceOf(NotListeningException.class)
         .hasMessageContaining(address)
         .hasMessageContaining("refused");
     assertThatThrownBy(() -> listener.accept()).isInstanceOf(ChannelClosedException.class);
@@ -164,7 +164,7 @@ class NettyNetworkTest {
     CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
     CompletableFuture<Throwable> failure = new CompletableFuture<>();
     Thread waiting =
-        Time.system()
+        Env.system()
             .fork(
                 "receiver",
                 () -> {
@@ -183,8 +183,9 @@ class NettyNetworkTest {
 
   @Test
   void anUnresponsivePeerTimesOutButALiveOneDoesNot() throws Exception {
-    Limits impatient =
-        new Limits(Duration.ofSeconds(5), Duration.ofMillis(600), 8, 8, 1 << 20, 1 << 20, 1 << 20);
+    NetworkLimits impatient =
+        new NetworkLimits(
+            Duration.ofSeconds(5), Duration.ofMillis(600), 8, 8, 1 << 20, 1 << 20, 1 << 20);
     NettyNetwork quick = group.network(group.credentials("a1", Role.ARCHIVE), impatient);
     // The storage sends its keep-alive frames too rarely for the archive.
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net");
@@ -204,8 +205,9 @@ class NettyNetworkTest {
 
   @Test
   void aDisconnectedPeerIsDetectedByBothReceiversAndSenders() throws Exception {
-    Limits impatient =
-        new Limits(Duration.ofSeconds(5), Duration.ofMillis(900), 8, 8, 1 << 20, 1 << 20, 1 << 20);
+    NetworkLimits impatient =
+        new NetworkLimits(
+            Duration.ofSeconds(5), Duration.ofMillis(900), 8, 8, 1 << 20, 1 << 20, 1 << 20);
     NettyNetwork near = group.network(group.credentials("s1", Role.STORAGE), impatient);
     NettyNetwork far = group.network(group.credentials("a1", Role.ARCHIVE), impatient);
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net");
@@ -247,7 +249,7 @@ class NettyNetworkTest {
 
   private static CompletableFuture<Throwable> failureOf(Channel channel) {
     CompletableFuture<Throwable> failure = new CompletableFuture<>();
-    Time.system()
+    Env.system()
         .fork(
             "receiver",
             () -> {

@@ -35,8 +35,8 @@ class StrangersLimitsTest {
   @BeforeEach
   void makeTheGroup() throws Exception {
     group = new CertifiedGroup("home", directory);
-    Limits limits =
-        new Limits(
+    NetworkLimits limits =
+        new NetworkLimits(
             Duration.ofSeconds(5),
             Duration.ofSeconds(24),
             CONNECTIONS,
@@ -91,10 +91,10 @@ class StrangersLimitsTest {
 
   @Test
   void unfinishedRequestsDoNotBlockAccessToTheMetrics() throws Exception {
-    PageServer.Page page = new PageServer.Page(200, "text/plain", "up 1\n");
-    try (PageServer pages =
+    HttpPageServer.Page page = new HttpPageServer.Page(200, "text/plain", "up 1\n");
+    try (HttpPageServer pages =
         archive.servePages(CertifiedGroup.ANY_PORT, Map.of("/up", () -> page))) {
-      for (int i = 0; i < PageServer.SILENT_MAX + 10; i++)
+      for (int i = 0; i < HttpPageServer.PENDING_MAX + 10; i++)
         stranger(pages.address(), "GET /up HTTP/1.1\r\nX: ");
 
       Socket client = stranger(pages.address(), "GET /up?x=1 HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -107,7 +107,7 @@ class StrangersLimitsTest {
 
   @Test
   void anEndlessRequestIsClosed() throws Exception {
-    try (PageServer pages = archive.servePages(CertifiedGroup.ANY_PORT, Map.of())) {
+    try (HttpPageServer pages = archive.servePages(CertifiedGroup.ANY_PORT, Map.of())) {
       assertThat(isClosed(stranger(pages.address(), "GET /" + "x".repeat(9000)))).isTrue();
     }
   }
@@ -116,7 +116,8 @@ class StrangersLimitsTest {
   void unauthenticatedPeersCauseALimitedNumberOfLogLines() throws Exception {
     ManualTime time = new ManualTime(Instant.EPOCH, 1);
     try (LoggedWarnings log = new LoggedWarnings("strangers")) {
-      LimitedLog limited = new LimitedLog(LoggerFactory.getLogger("strangers"), 2, time);
+      RateLimitedLogger limited =
+          new RateLimitedLogger(LoggerFactory.getLogger("strangers"), 2, time);
       for (int i = 0; i < 5; i++) limited.warn("line " + i);
       time.advance(Duration.ofMinutes(1));
       limited.warn("later");

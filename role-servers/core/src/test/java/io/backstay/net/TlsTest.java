@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.pki.ClientFiles;
 import io.backstay.pki.FixedTime;
+import io.backstay.pki.NbdClientTlsFiles;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Message;
 import io.backstay.wire.Network;
-import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.NotListeningException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.Socket;
@@ -80,11 +80,12 @@ class TlsTest {
   @Test
   void aClientOfAnotherGroupThatTrustsUsIsRefused() throws Exception {
     try (CertifiedGroup other = new CertifiedGroup("work", directory.resolve("work"))) {
-      Credentials own = other.credentials("s0", Role.STORAGE);
+      TlsCredentials own = other.credentials("s0", Role.STORAGE);
       NettyNetwork gullible =
           other.network(
-              new Credentials("home", own.certificate(), own.key(), group.ca().certificateFile()),
-              Limits.DEFAULT);
+              new TlsCredentials(
+                  "home", own.certificate(), own.key(), group.ca().certificateFile()),
+              NetworkLimits.DEFAULT);
       // In TLS 1.3, the client notices the refusal only at its first read.
       assertThatThrownBy(() -> gullible.connect(listener.address()).receive())
           .isInstanceOf(IOException.class);
@@ -95,10 +96,11 @@ class TlsTest {
 
   @Test
   void aCertificateOfOurCaForAnotherGroupIsRefused() throws Exception {
-    Credentials own = group.credentials("s0", Role.STORAGE);
+    TlsCredentials own = group.credentials("s0", Role.STORAGE);
     NettyNetwork mistaken =
         group.network(
-            new Credentials("work", own.certificate(), own.key(), own.ca()), Limits.DEFAULT);
+            new TlsCredentials("work", own.certificate(), own.key(), own.ca()),
+            NetworkLimits.DEFAULT);
     assertThatThrownBy(() -> mistaken.connect(listener.address()))
         .hasMessageContaining(
             "it was issued to backstay://home/archive/a0, but this is group work");
@@ -112,9 +114,9 @@ class TlsTest {
     CertificateFiles expired = then.issue("s0", Role.STORAGE, directory);
     NettyNetwork late =
         group.network(
-            new Credentials(
+            new TlsCredentials(
                 "home", expired.certificate(), expired.key(), group.ca().certificateFile()),
-            Limits.DEFAULT);
+            NetworkLimits.DEFAULT);
 
     assertThatThrownBy(() -> late.connect(listener.address()).receive())
         .isInstanceOf(IOException.class);
@@ -128,19 +130,19 @@ class TlsTest {
     CertificateFiles signing = group.ca().issueSigning("ops", Role.OPERATOR, directory);
     NettyNetwork wrongKey =
         group.network(
-            new Credentials(
+            new TlsCredentials(
                 "home", signing.certificate(), signing.key(), group.ca().certificateFile()),
-            Limits.DEFAULT);
+            NetworkLimits.DEFAULT);
     assertThatThrownBy(() -> wrongKey.connect(listener.address()).receive())
         .isInstanceOf(IOException.class);
   }
 
   @Test
   void anNbdClientCertificateGrantsNoAccessToServers() throws Exception {
-    ClientFiles files = new ClientFiles(directory.resolve("db1"));
+    NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
-    Credentials own = new Credentials("home", files.certificate(), files.key(), files.ca());
-    NettyNetwork client = group.network(own, Limits.DEFAULT);
+    TlsCredentials own = new TlsCredentials("home", files.certificate(), files.key(), files.ca());
+    NettyNetwork client = group.network(own, NetworkLimits.DEFAULT);
     assertThatThrownBy(() -> client.connect(listener.address()).receive())
         .isInstanceOf(IOException.class);
     assertThat(log.await(line -> line.startsWith("connection from")))
@@ -149,15 +151,16 @@ class TlsTest {
 
   @Test
   void anNbdClientCertificateCannotBeUsedByAServer() throws Exception {
-    ClientFiles files = new ClientFiles(directory.resolve("db1"));
+    NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
-    Credentials own = new Credentials("home", files.certificate(), files.key(), files.ca());
-    Network.Listener impostor = group.network(own, Limits.DEFAULT).listen(CertifiedGroup.ANY_PORT);
+    TlsCredentials own = new TlsCredentials("home", files.certificate(), files.key(), files.ca());
+    Network.Listener impostor =
+        group.network(own, NetworkLimits.DEFAULT).listen(CertifiedGroup.ANY_PORT);
     NettyNetwork storage = group.network("s0", Role.STORAGE);
     assertThatThrownBy(() -> storage.connect(impostor.address()))
         .as("a process listens")
         .isInstanceOf(IOException.class)
-        .isNotInstanceOf(NobodyListensException.class);
+        .isNotInstanceOf(NotListeningException.class);
   }
 
   @Test
@@ -207,11 +210,12 @@ class TlsTest {
     CertificateFiles files = then.issue("s0", Role.STORAGE, directory);
     NettyNetwork storage =
         group.network(
-            new Credentials("home", files.certificate(), files.key(), group.ca().certificateFile()),
-            Limits.DEFAULT);
+            new TlsCredentials(
+                "home", files.certificate(), files.key(), group.ca().certificateFile()),
+            NetworkLimits.DEFAULT);
     X509Certificate old = storage.certificate();
 
-    assertThat(group.ca().renewIfHalfOver(files.certificate())).isTrue();
+    assertThat(group.ca().renewIfDue(files.certificate())).isTrue();
 
     assertThat(storage.certificate()).isNotEqualTo(old);
     CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
@@ -220,8 +224,8 @@ class TlsTest {
 
   @Test
   void brokenCertificateFilesLeaveTheOldOnesInUse() throws Exception {
-    Credentials own = group.credentials("s0", Role.STORAGE);
-    NettyNetwork storage = group.network(own, Limits.DEFAULT);
+    TlsCredentials own = group.credentials("s0", Role.STORAGE);
+    NettyNetwork storage = group.network(own, NetworkLimits.DEFAULT);
     Path torn = Files.writeString(directory.resolve("torn"), "-----BEGIN CERT");
     Files.move(torn, own.certificate(), StandardCopyOption.REPLACE_EXISTING);
 

@@ -50,8 +50,9 @@ class UnfinishedFramesIT {
   }
 
   private Network.Listener listen(Duration silence, long payloadBytes) throws IOException {
-    Limits limits =
-        new Limits(Duration.ofSeconds(5), silence, CONNECTIONS, 64, 8 << 20, 8 << 20, payloadBytes);
+    NetworkLimits limits =
+        new NetworkLimits(
+            Duration.ofSeconds(5), silence, CONNECTIONS, 64, 8 << 20, 8 << 20, payloadBytes);
     return group
         .network(group.credentials("a0", Role.ARCHIVE), limits)
         .listen(CertifiedGroup.ANY_PORT);
@@ -94,11 +95,11 @@ class UnfinishedFramesIT {
   void aHeadIsStoredOnlyWhenThereIsSpaceForIt() throws Exception {
     ByteBuf in = Unpooled.wrappedBuffer(FrameCodec.encodePrefix(NettyNetworkTest.numbered(1)));
     int headBytes = in.readableBytes() - FrameCodec.HEADER_BYTES;
-    AtomicBoolean room = new AtomicBoolean();
-    FrameReader reader = new FrameReader(_ -> room.get(), _ -> Optional.empty());
+    AtomicBoolean space = new AtomicBoolean();
+    FrameReader reader = new FrameReader(_ -> space.get(), _ -> Optional.empty());
     assertThat(reader.read(in)).isEmpty();
     assertThat(in.readableBytes()).isEqualTo(headBytes);
-    room.set(true);
+    space.set(true);
     assertThat(reader.read(in).orElseThrow().headBytes()).isEqualTo(headBytes);
   }
 
@@ -116,7 +117,7 @@ class UnfinishedFramesIT {
 
   @Test
   void thePeerWithTheMostConnectionsLosesOne() {
-    MemberConnections<String> members = new MemberConnections<>(3);
+    PeerConnectionLimiter<String> members = new PeerConnectionLimiter<>(3);
     assertThat(members.add("s0", "s0-1")).isEmpty();
     assertThat(members.add("p0", "p0-1")).isEmpty();
     assertThat(members.add("p0", "p0-2")).isEmpty();
@@ -153,15 +154,15 @@ class UnfinishedFramesIT {
 
   @Test
   void aMemberAlwaysGetsOnePartAndIsToldWhenToRetry() {
-    MemberQuota quota = new MemberQuota(10);
+    PeerMemoryQuota quota = new PeerMemoryQuota(10);
     AtomicInteger woken = new AtomicInteger();
-    assertThat(quota.take("p0", 20, woken::incrementAndGet)).isTrue();
-    assertThat(quota.take("p0", 1, woken::incrementAndGet)).isFalse();
-    assertThat(quota.take("s0", 4, woken::incrementAndGet)).isTrue();
-    assertThat(quota.take("s0", 6, woken::incrementAndGet)).isTrue();
+    assertThat(quota.tryAcquire("p0", 20, woken::incrementAndGet)).isTrue();
+    assertThat(quota.tryAcquire("p0", 1, woken::incrementAndGet)).isFalse();
+    assertThat(quota.tryAcquire("s0", 4, woken::incrementAndGet)).isTrue();
+    assertThat(quota.tryAcquire("s0", 6, woken::incrementAndGet)).isTrue();
     assertThat(woken).hasValue(0);
     quota.release("p0", 20);
     assertThat(woken).hasValue(1);
-    assertThat(quota.take("p0", 1, woken::incrementAndGet)).isTrue();
+    assertThat(quota.tryAcquire("p0", 1, woken::incrementAndGet)).isTrue();
   }
 }

@@ -4,17 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.backstay.authority.Authority;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Grant;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -31,8 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 class AuthorityIT {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
   private static final byte[] WORDS = "let it be".getBytes(StandardCharsets.UTF_8);
-  private static final ProtectionRecord RECORD =
-      ProtectionRecord.builder()
+  private static final VolumeRecord RECORD =
+      VolumeRecord.builder()
           .version(3)
           .volume("vol0")
           .kind(VolumeKind.PLAIN)
@@ -45,17 +45,17 @@ class AuthorityIT {
 
   @TempDir private Path directory;
   private CertificateAuthority ca;
-  private Authority authority;
+  private SignatureVerifier signatureVerifier;
 
   @BeforeEach
   void makeTheGroup() throws IOException {
     ca = CertificateAuthority.create(directory.resolve("pki"), "home", new FixedTime(NOON));
-    authority = Authority.load("home", ca.certificateFile());
+    signatureVerifier = SignatureVerifier.load("home", ca.certificateFile());
   }
 
   @Test
   void aRecordSignedByTheCatalogIsAccepted() throws Exception {
-    assertThat(authority.verifyRecord(signer(Role.CATALOG).sign(RECORD))).isEqualTo(RECORD);
+    assertThat(signatureVerifier.verifyRecord(signer(Role.CATALOG).sign(RECORD))).isEqualTo(RECORD);
   }
 
   @Test
@@ -63,61 +63,65 @@ class AuthorityIT {
     CertificateAuthority longAgo =
         CertificateAuthority.create(
             directory.resolve("old"), "home", new FixedTime(NOON.minus(Duration.ofDays(900))));
-    Signed old = signer(longAgo, Role.CATALOG).sign(RECORD);
+    SignedContent old = signer(longAgo, Role.CATALOG).sign(RECORD);
 
-    assertThat(longAgo.authority().verifyRecord(old)).isEqualTo(RECORD);
-    assertThat(refusal(() -> longAgo.authority().verify(old, Role.CATALOG, NOON)).code())
-        .isEqualTo(RefusalCode.NOT_AUTHORISED);
+    assertThat(longAgo.verifier().verifyRecord(old)).isEqualTo(RECORD);
+    assertThat(error(() -> longAgo.verifier().verify(old, Role.CATALOG, NOON)).code())
+        .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
 
   @Test
   void anOperatorsGrantIsAcceptedUntilItExpires() throws Exception {
     Grant grant = grant("home");
-    Signed signed = signer(Role.OPERATOR).sign(grant);
+    SignedContent signed = signer(Role.OPERATOR).sign(grant);
 
-    assertThat(authority.verifyGrant(signed, NOON)).isEqualTo(grant);
-    Refusal over = refusal(() -> authority.verifyGrant(signed, grant.expiry()));
-    assertThat(over.code()).isEqualTo(RefusalCode.NOT_AUTHORISED);
+    assertThat(signatureVerifier.verifyGrant(signed, NOON)).isEqualTo(grant);
+    ErrorInfo over = error(() -> signatureVerifier.verifyGrant(signed, grant.expiry()));
+    assertThat(over.code()).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(over.message()).contains("expired");
   }
 
   @Test
   void aCatalogCannotSignGrantsAndAnOperatorCannotSignRecords() throws Exception {
-    Signed grant = signer(Role.CATALOG).sign(grant("home"));
-    Signed record = signer(Role.OPERATOR).sign(RECORD);
+    SignedContent grant = signer(Role.CATALOG).sign(grant("home"));
+    SignedContent record = signer(Role.OPERATOR).sign(RECORD);
 
-    assertThat(refusal(() -> authority.verifyGrant(grant, NOON)).found())
+    assertThat(error(() -> signatureVerifier.verifyGrant(grant, NOON)).found())
         .contains("expected role operator");
-    assertThat(refusal(() -> authority.verifyRecord(record)).found())
+    assertThat(error(() -> signatureVerifier.verifyRecord(record)).found())
         .contains("expected role catalog");
   }
 
   @Test
   void anyChangedBitOfContentOrSignatureIsDetected() throws Exception {
-    Signed good = signer(Role.CATALOG).sign(WORDS);
-    assertThat(authority.verify(good, Role.CATALOG)).isEqualTo(WORDS);
+    SignedContent good = signer(Role.CATALOG).sign(WORDS);
+    assertThat(signatureVerifier.verify(good, Role.CATALOG)).isEqualTo(WORDS);
 
     for (int bit = 0; bit < good.content().size() * 8; bit++) {
-      Signed bad = new Signed(flip(good.content(), bit), good.signature(), good.certificate());
-      assertThat(refusal(() -> authority.verify(bad, Role.CATALOG)).message()).contains("wrong");
+      SignedContent bad =
+          new SignedContent(flip(good.content(), bit), good.signature(), good.certificate());
+      assertThat(error(() -> signatureVerifier.verify(bad, Role.CATALOG)).message())
+          .contains("wrong");
     }
     for (int bit = 0; bit < good.signature().size() * 8; bit += 5) {
-      Signed bad = new Signed(good.content(), flip(good.signature(), bit), good.certificate());
-      assertThat(refusal(() -> authority.verify(bad, Role.CATALOG)).code())
-          .isEqualTo(RefusalCode.NOT_AUTHORISED);
+      SignedContent bad =
+          new SignedContent(good.content(), flip(good.signature(), bit), good.certificate());
+      assertThat(error(() -> signatureVerifier.verify(bad, Role.CATALOG)).code())
+          .isEqualTo(ErrorCode.NOT_AUTHORISED);
     }
   }
 
   @Test
   void anyChangedByteInWhatTheCaSignedIsRefused() throws Exception {
     Signer signer = signer(Role.CATALOG);
-    Signed good = signer.sign(WORDS);
+    SignedContent good = signer.sign(WORDS);
     int begin = 4; // after the tag and length of the outer sequence
     for (int at = begin; at < begin + signer.certificate().getTBSCertificate().length; at++) {
-      Signed bad = new Signed(good.content(), good.signature(), flip(good.certificate(), at * 8));
-      assertThatThrownBy(() -> authority.verify(bad, Role.CATALOG))
+      SignedContent bad =
+          new SignedContent(good.content(), good.signature(), flip(good.certificate(), at * 8));
+      assertThatThrownBy(() -> signatureVerifier.verify(bad, Role.CATALOG))
           .as("byte %d of %s", at, good.certificate())
-          .isInstanceOf(RefusedException.class);
+          .isInstanceOf(BackstayException.class);
     }
   }
 
@@ -125,39 +129,39 @@ class AuthorityIT {
   void aSignatureOfAnotherGroupIsRefusedAsSuch() throws Exception {
     CertificateAuthority other =
         CertificateAuthority.create(directory.resolve("work"), "work", new FixedTime(NOON));
-    Signed foreign = signer(other, Role.CATALOG).sign(RECORD);
-    Signed grant = signer(Role.OPERATOR).sign(grant("work"));
+    SignedContent foreign = signer(other, Role.CATALOG).sign(RECORD);
+    SignedContent grant = signer(Role.OPERATOR).sign(grant("work"));
 
-    assertThat(refusal(() -> authority.verifyRecord(foreign)).code())
-        .isEqualTo(RefusalCode.WRONG_GROUP);
-    assertThat(refusal(() -> authority.verifyGrant(grant, NOON)).code())
-        .isEqualTo(RefusalCode.WRONG_GROUP);
+    assertThat(error(() -> signatureVerifier.verifyRecord(foreign)).code())
+        .isEqualTo(ErrorCode.WRONG_GROUP);
+    assertThat(error(() -> signatureVerifier.verifyGrant(grant, NOON)).code())
+        .isEqualTo(ErrorCode.WRONG_GROUP);
   }
 
   @Test
   void aGroupOfTheSameNameWithAnotherCaIsRefused() throws Exception {
     CertificateAuthority twin =
         CertificateAuthority.create(directory.resolve("twin"), "home", new FixedTime(NOON));
-    Signed foreign = signer(twin, Role.CATALOG).sign(RECORD);
+    SignedContent foreign = signer(twin, Role.CATALOG).sign(RECORD);
 
-    assertThat(refusal(() -> authority.verifyRecord(foreign)).message())
+    assertThat(error(() -> signatureVerifier.verifyRecord(foreign)).message())
         .contains("not valid under this group's CA");
   }
 
   @Test
   void aTlsKeyCannotSignAnything() throws Exception {
     CertificateFiles tls = ca.issue("c0", Role.CATALOG, directory);
-    Signed signed = Signer.load(tls.key(), tls.certificate()).sign(RECORD);
+    SignedContent signed = Signer.load(tls.key(), tls.certificate()).sign(RECORD);
 
-    assertThat(refusal(() -> authority.verifyRecord(signed)).message())
+    assertThat(error(() -> signatureVerifier.verifyRecord(signed)).message())
         .contains("not a signing certificate");
   }
 
   @Test
   void anInvalidCertificateIsRefused() {
-    Signed nonsense = new Signed(Bytes.of(WORDS), Bytes.of(WORDS), Bytes.of(WORDS));
-    assertThat(refusal(() -> authority.verify(nonsense, Role.CATALOG)).code())
-        .isEqualTo(RefusalCode.NOT_AUTHORISED);
+    SignedContent nonsense = new SignedContent(Bytes.of(WORDS), Bytes.of(WORDS), Bytes.of(WORDS));
+    assertThat(error(() -> signatureVerifier.verify(nonsense, Role.CATALOG)).code())
+        .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
 
   private static Grant grant(String group) {
@@ -188,7 +192,7 @@ class AuthorityIT {
     return Bytes.of(changed);
   }
 
-  private static Refusal refusal(ThrowingCallable refused) {
-    return catchThrowableOfType(RefusedException.class, refused).refusal();
+  private static ErrorInfo error(ThrowingCallable refused) {
+    return catchThrowableOfType(BackstayException.class, refused).error();
   }
 }

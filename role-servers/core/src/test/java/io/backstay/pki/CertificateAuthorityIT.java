@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.backstay.authority.CertificateSubject;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
-import io.backstay.authority.Subject;
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -72,9 +72,9 @@ class CertificateAuthorityIT {
   void aCaIsReopenedAndNeverReplaced() throws IOException {
     X509Certificate first = ca(NOON).certificate();
 
-    assertThat(CertificateAuthority.openOrCreate(directory, "home", Time.system()).certificate())
+    assertThat(CertificateAuthority.openOrCreate(directory, "home", Env.system()).certificate())
         .isEqualTo(first);
-    assertThatThrownBy(() -> CertificateAuthority.create(directory, "home", Time.system()))
+    assertThatThrownBy(() -> CertificateAuthority.create(directory, "home", Env.system()))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("ca.crt");
   }
@@ -82,7 +82,7 @@ class CertificateAuthorityIT {
   @Test
   void theCaOfAnotherGroupIsNotOpened() throws IOException {
     ca(NOON);
-    assertThatThrownBy(() -> CertificateAuthority.open(directory, "work", Time.system()))
+    assertThatThrownBy(() -> CertificateAuthority.open(directory, "work", Env.system()))
         .hasMessageContaining("Backstay CA of home")
         .hasMessageContaining("Backstay CA of work");
   }
@@ -92,11 +92,11 @@ class CertificateAuthorityIT {
     CertificateFiles files = ca(NOON).issue("a0", Role.ARCHIVE, directory, "backup.example");
     X509Certificate old = CertificateAuthority.read(files.certificate());
 
-    assertThat(at(NOON.plus(Duration.ofDays(182))).renewIfHalfOver(files.certificate())).isFalse();
+    assertThat(at(NOON.plus(Duration.ofDays(182))).renewIfDue(files.certificate())).isFalse();
     assertThat(CertificateAuthority.read(files.certificate())).isEqualTo(old);
 
     Instant later = NOON.plus(Duration.ofDays(183));
-    assertThat(at(later).renewIfHalfOver(files.certificate())).isTrue();
+    assertThat(at(later).renewIfDue(files.certificate())).isTrue();
     X509Certificate renewed = CertificateAuthority.read(files.certificate());
     assertThat(renewed.getPublicKey()).isEqualTo(old.getPublicKey());
     assertThat(renewed.getSubjectAlternativeNames())
@@ -112,7 +112,7 @@ class CertificateAuthorityIT {
   void aLeftoverThatCannotBeDeletedDoesNotPreventRenewal() throws Exception {
     Path certificate = ca(NOON).issue("a0", Role.ARCHIVE, directory).certificate();
     Files.createDirectories(Path.of(certificate + ".tmp", "undeletable"));
-    assertThat(at(NOON.plus(Duration.ofDays(183))).renewIfHalfOver(certificate)).isTrue();
+    assertThat(at(NOON.plus(Duration.ofDays(183))).renewIfDue(certificate)).isTrue();
     assertThat(Files.getPosixFilePermissions(certificate))
         .contains(PosixFilePermission.OTHERS_READ);
   }
@@ -122,14 +122,14 @@ class CertificateAuthorityIT {
     CertificateAuthority ca = ca(NOON);
     CertificateFiles files = ca.issue("s0", Role.STORAGE, directory);
     X509Certificate old = CertificateAuthority.read(files.certificate());
-    assertThat(ca.renewIfHalfOver(files.certificate(), "127.0.0.1", "localhost")).isFalse();
-    assertThat(ca.renewIfHalfOver(files.certificate(), "host.example", "10.0.0.7")).isTrue();
+    assertThat(ca.renewIfDue(files.certificate(), "127.0.0.1", "localhost")).isFalse();
+    assertThat(ca.renewIfDue(files.certificate(), "host.example", "10.0.0.7")).isTrue();
     X509Certificate renewed = CertificateAuthority.read(files.certificate());
     assertThat(renewed.getSubjectAlternativeNames())
         .containsAll(old.getSubjectAlternativeNames())
         .contains(List.of(2, "host.example"), List.of(7, "10.0.0.7"));
     assertThat(renewed.getPublicKey()).isEqualTo(old.getPublicKey());
-    assertThat(ca.renewIfHalfOver(files.certificate(), "10.0.0.7")).isFalse();
+    assertThat(ca.renewIfDue(files.certificate(), "10.0.0.7")).isFalse();
   }
 
   @Test
@@ -146,7 +146,7 @@ class CertificateAuthorityIT {
     CertificateFiles foreign =
         CertificateAuthority.create(elsewhere, "home", new FixedTime(NOON))
             .issue("a0", Role.ARCHIVE, elsewhere);
-    assertThatThrownBy(() -> ca(NOON).renewIfHalfOver(foreign.certificate()))
+    assertThatThrownBy(() -> ca(NOON).renewIfDue(foreign.certificate()))
         .hasMessageContaining(foreign.certificate().toString())
         .hasMessageContaining("group home");
   }
@@ -160,7 +160,7 @@ class CertificateAuthorityIT {
 
   @Test
   void anNbdClientCertificateNamesItsVolumesAndIsNotAServerCertificate() throws Exception {
-    ClientFiles files = new ClientFiles(directory.resolve("db1"));
+    NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     X509Certificate issued =
         ca(NOON).issueClient("db1", Map.of("vol1", 3L, "vol0", 1L), Period.ofDays(30), files);
 
@@ -172,12 +172,12 @@ class CertificateAuthorityIT {
             List.of(6, "backstay-volume://home/vol0/1"),
             List.of(6, "backstay-volume://home/vol1/3"));
     assertThat(issued.getExtendedKeyUsage()).hasSize(1).doesNotContain("1.3.6.1.5.5.7.3.1");
-    Subject db1 = Subject.of(issued);
+    CertificateSubject db1 = CertificateSubject.of(issued);
     assertThat(db1.peer()).isEqualTo(new Peer("home", "db1", Role.CLIENT));
-    assertThat(db1.mayUse("vol1", Optional.of(3L))).isTrue();
-    assertThat(db1.mayUse("vol1", Optional.of(4L))).as("rule U8").isFalse();
-    assertThat(db1.mayUse("vol1", Optional.empty())).as("rule U8").isFalse();
-    assertThat(db1.mayUse("vol2", Optional.of(3L))).isFalse();
+    assertThat(db1.canUseVolume("vol1", Optional.of(3L))).isTrue();
+    assertThat(db1.canUseVolume("vol1", Optional.of(4L))).as("rule U8").isFalse();
+    assertThat(db1.canUseVolume("vol1", Optional.empty())).as("rule U8").isFalse();
+    assertThat(db1.canUseVolume("vol2", Optional.of(3L))).isFalse();
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(files.directory())))
         .isEqualTo("rwx------");
   }
@@ -187,17 +187,17 @@ class CertificateAuthorityIT {
     for (Role role : Role.values()) {
       Peer peer = new Peer("home", "x0", role);
       Map<String, Long> wrong = role == Role.CLIENT ? Map.of() : Map.of("vol0", 1L);
-      assertThatThrownBy(() -> new Subject(peer, wrong)).hasMessageContaining("volumes");
+      assertThatThrownBy(() -> new CertificateSubject(peer, wrong)).hasMessageContaining("volumes");
     }
     Peer client = new Peer("home", "db1", Role.CLIENT);
-    assertThatThrownBy(() -> new Subject(client, Map.of("../vol0", 1L)))
+    assertThatThrownBy(() -> new CertificateSubject(client, Map.of("../vol0", 1L)))
         .hasMessageContaining("is not a valid volume name");
   }
 
   @Test
   void onlyFilesIssuedForTheSameClientAreReplaced(@TempDir Path elsewhere) throws Exception {
     CertificateAuthority ca = ca(NOON);
-    ClientFiles files = new ClientFiles(directory.resolve("db1"));
+    NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     Map<String, Long> volumes = Map.of("vol0", 1L);
     X509Certificate first = ca.issueClient("db1", volumes, Period.ofDays(30), files);
     assertThat(ca.issueClient("db1", volumes, Period.ofDays(30), files)).isNotEqualTo(first);
@@ -218,7 +218,7 @@ class CertificateAuthorityIT {
 
   @Test
   void aFileThatHoldsNoCertificateIsNamed() {
-    assertThatThrownBy(() -> Pem.certificate(new byte[] {1, 2}, "/some/file"))
+    assertThatThrownBy(() -> Pem.parseCertificate(new byte[] {1, 2}, "/some/file"))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("/some/file");
   }
@@ -238,7 +238,7 @@ class CertificateAuthorityIT {
     byte[] his = CertificateRequest.of("a2", directory);
     assertThat(CertificateRequest.of("a2", directory)).isEqualTo(his);
     Files.setAttribute(directory.resolve("a2.csr"), "unix:uid", 65534);
-    assertThat(CertificateRequest.key(CertificateRequest.of("a2", directory)))
-        .isNotEqualTo(CertificateRequest.key(his));
+    assertThat(CertificateRequest.publicKey(CertificateRequest.of("a2", directory)))
+        .isNotEqualTo(CertificateRequest.publicKey(his));
   }
 }

@@ -1,15 +1,15 @@
 package io.backstay.pki;
 
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import java.time.Instant;
 
 /** A stopped wall clock. Everything else uses the system's time. */
-public final class FixedTime extends OtherTime {
+public final class FixedTime extends ForwardingEnv {
   private final Instant now;
 
   public FixedTime(Instant now) {
-    super(Time.system());
+    super(Env.system());
     this.now = now;
   }
 

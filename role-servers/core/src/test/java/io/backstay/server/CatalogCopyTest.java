@@ -3,8 +3,8 @@ package io.backstay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.twin.Brief;
@@ -21,7 +21,7 @@ class CatalogCopyTest {
         new CatalogCopy(
             Instant.parse("2026-11-21T12:00:00Z"),
             Brief.catalogRecords(
-                new CatalogMark(new History("0000000a", List.of()), 5),
+                new CatalogVersion(new GroupHistory("0000000a", List.of()), 5),
                 "g",
                 List.of(),
                 List.of(),
@@ -51,12 +51,12 @@ class CatalogCopyTest {
   void anOlderCopyIsRefusedButADamagedOneCountsAsMissing() throws Exception {
     Directory directory = new MemoryDisk().directory("/server");
     byte[] older = HexFormat.of().parseHex("424b43430100000002000000e91dcb54bfff");
-    directory.publish(CatalogCopy.FILE, older);
+    directory.writeAtomically(CatalogCopy.FILE, older);
     assertThatThrownBy(() -> CatalogCopy.load(directory))
         .isInstanceOf(UnsupportedFormatException.class);
 
     older[4] ^= 8;
-    directory.publish(CatalogCopy.FILE, older);
+    directory.writeAtomically(CatalogCopy.FILE, older);
     assertThat(CatalogCopy.load(directory)).isEmpty();
   }
 }

@@ -1,11 +1,11 @@
 package io.backstay.server;
 
-import io.backstay.authority.Authority;
 import io.backstay.authority.PeerUri;
+import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -44,15 +44,15 @@ public final class GroupKeys {
 
   private static final int CHECKED_MAX = 1000;
 
-  private final Authority authority;
+  private final SignatureVerifier authority;
   private final Signer catalog;
   private final Signer operator;
-  private final Map<Signed, ProtectionRecord> checked = new HashMap<>();
+  private final Map<SignedContent, VolumeRecord> checked = new HashMap<>();
 
   public GroupKeys() {
     try {
       KeyPair ca = pair(1);
-      authority = new Authority(GROUP, authorityOf(ca));
+      authority = new SignatureVerifier(GROUP, authorityOf(ca));
       catalog = signer(ca, 2, new Peer(GROUP, "c0", Role.CATALOG));
       operator = signer(ca, 3, new Peer(GROUP, "operator", Role.OPERATOR));
     } catch (GeneralSecurityException | OperatorCreationException | IOException e) {
@@ -60,7 +60,7 @@ public final class GroupKeys {
     }
   }
 
-  public Authority authority() {
+  public SignatureVerifier authority() {
     return authority;
   }
 
@@ -68,11 +68,11 @@ public final class GroupKeys {
    * Verifies each catalog record only once. Otherwise, signatures would take a third of a world's
    * run time.
    */
-  public RecordCheck records() {
+  public RecordVerifier records() {
     return signed -> {
-      ProtectionRecord known = checked.get(signed);
+      VolumeRecord known = checked.get(signed);
       if (known != null) return known;
-      ProtectionRecord record = authority.verifyRecord(signed);
+      VolumeRecord record = authority.verifyRecord(signed);
       if (checked.size() >= CHECKED_MAX) checked.clear();
       checked.put(signed, record);
       return record;

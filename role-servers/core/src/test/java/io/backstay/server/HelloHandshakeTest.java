@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
-import io.backstay.server.HelloHandshake.Agreement;
+import io.backstay.seam.Env;
+import io.backstay.server.HelloHandshake.Result;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
@@ -19,7 +19,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Message.Hello;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
-import io.backstay.wire.Protocol;
+import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.time.Duration;
@@ -40,7 +40,7 @@ class HelloHandshakeTest {
   private static final Peer ARCHIVE = new Peer("g", "a0", Role.ARCHIVE);
 
   private final ManualTime time = new ManualTime(Instant.parse("2026-11-21T12:00:00Z"), 1);
-  private final MemoryWire wire = new MemoryWire(Time.system());
+  private final MemoryWire wire = new MemoryWire(Env.system());
   private final Network storage = new MemoryNetwork(wire, STORAGE);
   private Network.Listener listener;
 
@@ -64,8 +64,8 @@ class HelloHandshakeTest {
         .containsExactly(agreed(1, 1), agreed(1, 1));
   }
 
-  private static Agreement agreed(int version, int theirMax) {
-    return new Agreement(version, "test " + theirMax, Optional.empty(), Optional.empty());
+  private static Result agreed(int version, int theirMax) {
+    return new Result(version, "test " + theirMax, Optional.empty(), Optional.empty());
   }
 
   /** For example an archive that returns from a rehearsal (rule J3). */
@@ -74,17 +74,17 @@ class HelloHandshakeTest {
     HelloHandshake original = inHistory("s0", "00000001");
     HelloHandshake rehearsal = inHistory("a0", "00000002");
     assertThat(meet(original, rehearsal))
-        .extracting(Agreement::otherHistory)
+        .extracting(Result::otherHistory)
         .containsExactly(Optional.of("00000002"), Optional.of("00000001"));
     assertThat(meet(original, inHistory("a0", "00000001")))
-        .extracting(Agreement::otherHistory)
+        .extracting(Result::otherHistory)
         .containsOnly(Optional.empty());
   }
 
   @Test
   void aServerThatNeverSawTheCatalogIsNotInADifferentHistory() throws Exception {
-    assertThat(meet(hello("g", "s0", 1, Protocol.VERSION_MAX), inHistory("a0", "00000002")))
-        .extracting(Agreement::otherHistory)
+    assertThat(meet(hello("g", "s0", 1, ProtocolVersion.VERSION_MAX), inHistory("a0", "00000002")))
+        .extracting(Result::otherHistory)
         .containsOnly(Optional.empty());
   }
 
@@ -94,16 +94,14 @@ class HelloHandshakeTest {
 
   @Test
   void releasesWithNoCommonVersionSaySoAndDisconnect() throws Exception {
-    assertBothRefuse(hello("g", "s0", 1, 2), hello("g", "a0", 3, 4), RefusalCode.UNSUPPORTED);
-    assertBothRefuse(hello("g", "s0", 3, 4), hello("g", "a0", 1, 2), RefusalCode.UNSUPPORTED);
+    assertBothRefuse(hello("g", "s0", 1, 2), hello("g", "a0", 3, 4), ErrorCode.UNSUPPORTED);
+    assertBothRefuse(hello("g", "s0", 3, 4), hello("g", "a0", 1, 2), ErrorCode.UNSUPPORTED);
   }
 
   @Test
   void aServerWithProtocolVersion1IsRefused() throws Exception {
     assertBothRefuse(
-        hello("g", "s0", 1, 1),
-        new HelloHandshake("g", "a0", "test", time),
-        RefusalCode.UNSUPPORTED);
+        hello("g", "s0", 1, 1), new HelloHandshake("g", "a0", "test", time), ErrorCode.UNSUPPORTED);
   }
 
   /** Rule N12: the old server would not understand what the others write. */
@@ -111,12 +109,12 @@ class HelloHandshakeTest {
   void aServerOfThePreviousReleaseIsRefusedOnceTheGroupUsesTheNewVersion() throws Exception {
     HelloHandshake upgraded = new HelloHandshake(hello("s0", 2), new Using(2), time);
     assertThat(meet(upgraded, hello("g", "a0", 1, 2))).contains(agreed(2, 2));
-    assertBothRefuse(upgraded, hello("g", "a0", 1, 1), RefusalCode.UNSUPPORTED);
+    assertBothRefuse(upgraded, hello("g", "a0", 1, 1), ErrorCode.UNSUPPORTED);
     HelloHandshake before = new HelloHandshake(hello("s0", 2), new Using(1), time);
     assertThat(meet(before, hello("g", "a0", 1, 1))).contains(agreed(1, 1));
   }
 
-  private record Using(int protocol) implements HelloHandshake.KnownGroup {
+  private record Using(int protocol) implements HelloHandshake.GroupState {
     @Override
     public Optional<String> history() {
       return Optional.empty();
@@ -129,33 +127,33 @@ class HelloHandshakeTest {
 
   @Test
   void anotherGroupIsRefusedWithAReason() throws Exception {
-    assertBothRefuse(hello("work", "s0", 1, 1), hello("g", "a0", 1, 1), RefusalCode.WRONG_GROUP);
+    assertBothRefuse(hello("work", "s0", 1, 1), hello("g", "a0", 1, 1), ErrorCode.WRONG_GROUP);
   }
 
   @Test
   void aNameThatDiffersFromTheCertificateIsRefused() throws Exception {
-    assertBothRefuse(hello("g", "s1", 1, 1), hello("g", "a0", 1, 1), RefusalCode.NOT_AUTHORISED);
+    assertBothRefuse(hello("g", "s1", 1, 1), hello("g", "a0", 1, 1), ErrorCode.NOT_AUTHORISED);
   }
 
   @Test
   void aServerThatClaimsAnotherNameIsRejected() throws Exception {
-    CompletableFuture<Agreement> answering =
-        fork(() -> hello("g", "a1", 1, 1).answer(listener.accept()));
+    CompletableFuture<Result> answering =
+        fork(() -> hello("g", "a1", 1, 1).accept(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
       assertThat(
               catchThrowableOfType(
-                      RefusedException.class, () -> hello("g", "s0", 1, 1).greet(channel))
-                  .refusal()
+                      BackstayException.class, () -> hello("g", "s0", 1, 1).initiate(channel))
+                  .error()
                   .code())
-          .isEqualTo(RefusalCode.NOT_AUTHORISED);
+          .isEqualTo(ErrorCode.NOT_AUTHORISED);
     }
     answering.get();
   }
 
   @Test
   void aPeerThatDoesNotStartWithHelloIsNotAnswered() throws Exception {
-    CompletableFuture<Agreement> answering =
-        fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
+    CompletableFuture<Result> answering =
+        fork(() -> hello("g", "a0", 1, 1).accept(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
       channel.send(Frame.of(new Message.ImageDurable(1)));
       assertThatThrownBy(answering::get)
@@ -166,8 +164,8 @@ class HelloHandshakeTest {
 
   @Test
   void anIdlePeerIsDisconnectedAfterTenSeconds() throws Exception {
-    CompletableFuture<Agreement> answering =
-        fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
+    CompletableFuture<Result> answering =
+        fork(() -> hello("g", "a0", 1, 1).accept(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
       while (!answering.isDone()) {
         time.advance(Duration.ofSeconds(10));
@@ -182,8 +180,8 @@ class HelloHandshakeTest {
 
   @Test
   void theDialerReportsWhichServerAnsweredInsteadOfTheExpectedOne() throws Exception {
-    CompletableFuture<Agreement> answering =
-        fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
+    CompletableFuture<Result> answering =
+        fork(() -> hello("g", "a0", 1, 1).accept(listener.accept()));
     GroupDialer dialer = new GroupDialer(storage, hello("g", "s0", 1, 1));
     assertThatThrownBy(() -> dialer.dial("a7", "a0:1"))
         .isInstanceOf(UnreachableException.class)
@@ -206,30 +204,30 @@ class HelloHandshakeTest {
         time);
   }
 
-  private Agreement[] meet(HelloHandshake here, HelloHandshake there) throws Exception {
-    CompletableFuture<Agreement> answering = fork(() -> there.answer(listener.accept()));
+  private Result[] meet(HelloHandshake here, HelloHandshake there) throws Exception {
+    CompletableFuture<Result> answering = fork(() -> there.accept(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
-      return new Agreement[] {here.greet(channel), answering.get()};
+      return new Result[] {here.initiate(channel), answering.get()};
     }
   }
 
-  private void assertBothRefuse(HelloHandshake here, HelloHandshake there, RefusalCode code)
+  private void assertBothRefuse(HelloHandshake here, HelloHandshake there, ErrorCode code)
       throws Exception {
-    CompletableFuture<Agreement> answering = fork(() -> there.answer(listener.accept()));
+    CompletableFuture<Result> answering = fork(() -> there.accept(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
-      RefusedException ours =
-          catchThrowableOfType(RefusedException.class, () -> here.greet(channel));
-      RefusedException theirs =
-          (RefusedException)
+      BackstayException ours =
+          catchThrowableOfType(BackstayException.class, () -> here.initiate(channel));
+      BackstayException theirs =
+          (BackstayException)
               catchThrowableOfType(ExecutionException.class, answering::get).getCause();
-      assertThat(ours.refusal()).isEqualTo(theirs.refusal());
-      assertThat(ours.refusal().code()).isEqualTo(code);
+      assertThat(ours.error()).isEqualTo(theirs.error());
+      assertThat(ours.error().code()).isEqualTo(code);
     }
   }
 
   private static <T> CompletableFuture<T> fork(Callable<T> body) {
     CompletableFuture<T> result = new CompletableFuture<>();
-    Time.system()
+    Env.system()
         .fork(
             "other side",
             () -> {

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.Signer;
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.wire.CatalogProof;
+import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -55,19 +55,19 @@ class ServerProcessTest {
     }
 
     @Override
-    public Reply answer(Peer peer, Command command) throws RefusedException {
+    public Reply handle(Peer peer, Command command) throws BackstayException {
       if (!(command instanceof Command.ReadCatalog)) {
-        throw new RefusedException(RefusalCode.UNSUPPORTED, "only that");
+        throw new BackstayException(ErrorCode.UNSUPPORTED, "only that");
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
       Reply.CatalogRecords records =
           Brief.catalogRecords(
-              new CatalogMark(new History("0000000a", List.of()), 1),
+              new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
               "home",
               List.of(self),
               List.of(),
               List.of());
-      return records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))));
+      return records.withProof(signer.sign(Cbor.write(CatalogDigest.of(records))));
     }
 
     @Override
@@ -78,7 +78,7 @@ class ServerProcessTest {
 
   @BeforeEach
   void openTheCatalog() throws Exception {
-    ca = CertificateAuthority.create(directory, "home", Time.system());
+    ca = CertificateAuthority.create(directory, "home", Env.system());
     CertificateFiles signing = ca.issueSigning("c0", Role.CATALOG, directory);
     signer = Signer.load(signing.key(), signing.certificate());
     catalog = open("c0", Role.CATALOG, "127.0.0.1:1");
@@ -108,14 +108,14 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      Reply reply = storage.servers().call("c0", new Command.Describe());
-      assertThat(reply).isInstanceOf(Reply.ServerFacts.class);
-      Reply.ServerFacts facts = (Reply.ServerFacts) reply;
-      assertThat(facts.name()).isEqualTo("c0");
-      assertThat(facts.role()).isEqualTo(Role.CATALOG);
-      assertThat(facts.pid()).isEqualTo(ProcessHandle.current().pid());
-      assertThat(facts.software()).isEqualTo("backstay test");
-      assertThat(storage.servers().catalog().mark().revision()).isEqualTo(1);
+      Reply reply = storage.servers().call("c0", new Command.DescribeServer());
+      assertThat(reply).isInstanceOf(Reply.ServerInfo.class);
+      Reply.ServerInfo info = (Reply.ServerInfo) reply;
+      assertThat(info.name()).isEqualTo("c0");
+      assertThat(info.role()).isEqualTo(Role.CATALOG);
+      assertThat(info.pid()).isEqualTo(ProcessHandle.current().pid());
+      assertThat(info.software()).isEqualTo("backstay test");
+      assertThat(storage.servers().catalog().version().revision()).isEqualTo(1);
       assertThat(storage.servers().call("c0", new Command.Unknown()))
           .isInstanceOf(Reply.Refused.class);
     }
@@ -163,19 +163,19 @@ class ServerProcessTest {
                 config("x0", Role.STORAGE, "127.0.0.1:1", directory.resolve("no.crt")),
                 "backstay test",
                 new MemoryDisk().directory("/s"),
-                Time.system()))
+                Env.system()))
         .hasMessageContaining("no.crt");
   }
 
   private CompletableFuture<String> serve() {
     CompletableFuture<String> serving = new CompletableFuture<>();
-    Time.system()
+    Env.system()
         .fork(
             "serve",
             () -> {
               try {
                 serving.complete(catalog.serve(new OneRecord()));
-              } catch (IOException | InterruptedException | RefusedException e) {
+              } catch (IOException | InterruptedException | BackstayException e) {
                 serving.completeExceptionally(e);
               }
             });
@@ -193,7 +193,7 @@ class ServerProcessTest {
         config(name, role, catalogAddress, files.certificate()),
         "backstay test",
         new MemoryDisk().directory("/" + name),
-        Time.system());
+        Env.system());
   }
 
   private ServerConfig config(String name, Role role, String catalogAddress, Path certificate) {
@@ -212,7 +212,7 @@ class ServerProcessTest {
         List.of(),
         List.of("/"),
         Optional.empty(),
-        ServerConfig.Transfers.DEFAULT,
+        ServerConfig.TransferLimits.DEFAULT,
         Optional.empty(),
         Optional.empty(),
         Optional.empty());

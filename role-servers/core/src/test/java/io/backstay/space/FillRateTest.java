@@ -14,11 +14,11 @@ class FillRateTest {
 
   private void run(int seconds, long bytesPerSecond) {
     for (int i = 0; i < seconds; i += 5) {
-      rate.sample(bytes, nanos);
+      rate.addSample(bytes, nanos);
       nanos += 5 * SECOND;
       bytes += 5 * bytesPerSecond;
     }
-    rate.sample(bytes, nanos);
+    rate.addSample(bytes, nanos);
   }
 
   @Test
@@ -45,7 +45,7 @@ class FillRateTest {
   void twoSimultaneousSamplesChangeNothing() {
     run(60, 1000);
     long before = rate.bytesPerSecond();
-    rate.sample(bytes + 1_000_000, nanos);
+    rate.addSample(bytes + 1_000_000, nanos);
     assertThat(rate.bytesPerSecond()).isEqualTo(before);
   }
 }

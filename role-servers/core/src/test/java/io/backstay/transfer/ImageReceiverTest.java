@@ -7,7 +7,7 @@ import io.backstay.model.Bytes;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -33,7 +33,7 @@ class ImageReceiverTest {
 
   @Test
   void alignedBytesAreWrittenWithoutCopying() throws Exception {
-    ByteBuffer arrived = BufferPool.aligned(SIZE_BYTES).put(0, (byte) 7);
+    ByteBuffer arrived = BufferPool.allocateAligned(SIZE_BYTES).put(0, (byte) 7);
 
     receive(Payload.of(arrived, closed::incrementAndGet));
 
@@ -55,10 +55,10 @@ class ImageReceiverTest {
 
   @Test
   void damagedBytesAreNotWrittenAndTheirMemoryIsReleased() {
-    ByteBuffer arrived = BufferPool.aligned(SIZE_BYTES).put(0, (byte) 7);
+    ByteBuffer arrived = BufferPool.allocateAligned(SIZE_BYTES).put(0, (byte) 7);
     int[] checksums = {Payload.checksumsOf(arrived)[0] + 1};
 
-    assertThatThrownBy(() -> receive(Payload.received(arrived, checksums, closed::incrementAndGet)))
+    assertThatThrownBy(() -> receive(Payload.wrap(arrived, checksums, closed::incrementAndGet)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("block 0 of the chunk at offset 0 was corrupted");
 
@@ -68,8 +68,8 @@ class ImageReceiverTest {
 
   private void receive(Payload payload) throws Exception {
     ImageChunk chunk = new ImageChunk(0, SIZE_BYTES, 1, Bytes.of(new byte[ImageChunk.HASH_BYTES]));
-    Message.ImageEnd end = new Message.ImageEnd(Point.Proof.FROZEN, SIZE_BYTES, 0);
-    new ImageReceiver(Time.system(), pool, ServerConfig.Transfers.DEFAULT)
+    Message.ImageEnd end = new Message.ImageEnd(Point.ConsistencyProof.FROZEN, SIZE_BYTES, 0);
+    new ImageReceiver(Env.system(), pool, ServerConfig.TransferLimits.DEFAULT)
         .receive(new Arrivals(new Frame(chunk, payload), Frame.of(end)), sink, 0, SIZE_BYTES);
   }
 

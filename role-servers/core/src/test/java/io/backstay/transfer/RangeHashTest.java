@@ -26,7 +26,7 @@ class RangeHashTest {
   @Test
   void theHashIsTheSameOnAndOffHeap() {
     byte[] random = random(ImageChunk.RANGE_BYTES);
-    ByteBuffer outside = BufferPool.aligned(random.length).put(random).flip();
+    ByteBuffer outside = BufferPool.allocateAligned(random.length).put(random).flip();
     ByteBuffer inside = ByteBuffer.wrap(random);
     assertThat(RangeHash.of(outside.position(4096))).isEqualTo(RangeHash.of(inside.position(4096)));
     assertThat(outside.position()).isEqualTo(4096);

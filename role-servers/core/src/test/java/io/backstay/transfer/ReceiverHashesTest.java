@@ -14,7 +14,7 @@ class ReceiverHashesTest {
   private void hear(int first, int ranges) {
     ByteBuffer all = ByteBuffer.allocate(ranges * ImageChunk.HASH_BYTES);
     for (int i = 0; i < ranges; i++) all.putLong(i * ImageChunk.HASH_BYTES, first + i);
-    hashes.heard(new Message.ImageHashes(offset(first), Bytes.of(all.array()), null));
+    hashes.add(new Message.ImageHashes(offset(first), Bytes.of(all.array()), null));
   }
 
   private static long offset(int range) {
@@ -44,7 +44,7 @@ class ReceiverHashesTest {
     hear(64, 64);
     hear(128, 3);
     for (int range : new int[] {0, 1, 63, 64, 127, 130}) assertThat(taken(range)).isEqualTo(range);
-    hashes.end();
+    hashes.finish();
     assertThat(hashes.take(offset(131))).isEmpty();
   }
 }

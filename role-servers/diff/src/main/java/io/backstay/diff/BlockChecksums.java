@@ -10,10 +10,10 @@ import java.util.zip.CRC32C;
 /** Computes the CRC32C of each {@link Payload#CHECKSUM_BLOCK} of a stream. */
 final class BlockChecksums {
   private final CRC32C crc = new CRC32C();
-  private Column whole = new Column();
+  private PackedNumberList whole = new PackedNumberList();
 
   /** Checksums of the checksum table. Present once the table is too large to keep in memory. */
-  private Optional<BlockChecksums> ofTable = Optional.empty();
+  private Optional<BlockChecksums> tableChecksums = Optional.empty();
 
   private long bytes;
 
@@ -27,7 +27,7 @@ final class BlockChecksums {
       from.position(from.position() + now);
       bytes += now;
       if (now == left) {
-        if (ofTable.isPresent()) ofTable.get().add(encoded((int) crc.getValue()));
+        if (tableChecksums.isPresent()) tableChecksums.get().add(encoded((int) crc.getValue()));
         else whole.addInt((int) crc.getValue());
         crc.reset();
       }
@@ -39,16 +39,16 @@ final class BlockChecksums {
   }
 
   /** From now on, keeps only the checksums of the checksum table, not the table itself. */
-  void summarise() {
-    if (ofTable.isPresent()) return;
-    ofTable = Optional.of(new BlockChecksums());
-    ofTable.get().add(whole.toBytes().view());
-    whole = new Column();
+  void switchToTable() {
+    if (tableChecksums.isPresent()) return;
+    tableChecksums = Optional.of(new BlockChecksums());
+    tableChecksums.get().add(whole.toBytes().view());
+    whole = new PackedNumberList();
   }
 
-  /** Present after {@link #summarise}. Covers only complete blocks. */
-  Optional<BlockChecksums> ofTable() {
-    return ofTable;
+  /** Present after {@link #switchToTable}. Covers only complete blocks. */
+  Optional<BlockChecksums> tableChecksums() {
+    return tableChecksums;
   }
 
   long bytes() {
@@ -58,7 +58,7 @@ final class BlockChecksums {
   /** The checksums, 4 bytes each, little-endian. The last one may cover a partial block. */
   Bytes checksums() {
     if (bytes % Payload.CHECKSUM_BLOCK == 0) return whole.toBytes();
-    Column all = whole.copy();
+    PackedNumberList all = whole.copy();
     all.addInt((int) crc.getValue());
     return all.toBytes();
   }

@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 /** A payload compression method. Not thread-safe. Uses direct buffers, from position to limit. */
 interface Codec extends AutoCloseable {
   /**
-   * @param into must have space for {@link Codecs#roomFor} bytes
+   * @param into must have space for {@link CodecSet#maxCompressedBytes} bytes
    * @return size of the result, which may be larger than the input
    */
   int compress(ByteBuffer raw, ByteBuffer into);

@@ -24,19 +24,19 @@ public final class DiffBuilder {
   private final TreeMap<Long, Extent> extents = new TreeMap<>();
 
   /** An extent of sectors. Its data starts at byte {@code dataAt} of the pack's data. */
-  private record Extent(long from, long end, Kind kind, ByteBuffer pack, int dataAt) {
+  private record Extent(long from, long end, Kind kind, ByteBuffer pack, int dataOffset) {
     Extent upTo(long sector) {
-      return new Extent(from, sector, kind, pack, dataAt);
+      return new Extent(from, sector, kind, pack, dataOffset);
     }
 
-    Extent since(long sector) {
+    Extent startingAt(long sector) {
       int skipped = kind == Kind.NORMAL ? (int) (sector - from) * LogLayout.SECTOR_BYTES : 0;
-      return new Extent(sector, end, kind, pack, dataAt + skipped);
+      return new Extent(sector, end, kind, pack, dataOffset + skipped);
     }
 
     ByteBuffer data() {
       return kind == Kind.NORMAL
-          ? pack.slice(dataAt, (int) (end - from) * LogLayout.SECTOR_BYTES)
+          ? pack.slice(dataOffset, (int) (end - from) * LogLayout.SECTOR_BYTES)
           : NO_DATA;
     }
   }
@@ -92,7 +92,7 @@ public final class DiffBuilder {
   /** Writes all extents. The caller must keep the data until it has finished the writer. */
   public void writeTo(DiffWriter out) throws IOException {
     for (Extent extent : extents.values())
-      out.addLasting(extent.from, extent.end - extent.from, extent.kind, extent.data());
+      out.addNoCopy(extent.from, extent.end - extent.from, extent.kind, extent.data());
   }
 
   /** Removes all extents and all references to data. */
@@ -106,14 +106,14 @@ public final class DiffBuilder {
     if (before != null && before.getValue().end > newest.from) {
       Extent old = before.getValue();
       extents.put(old.from, old.upTo(newest.from));
-      if (old.end > newest.end) extents.put(newest.end, old.since(newest.end));
+      if (old.end > newest.end) extents.put(newest.end, old.startingAt(newest.end));
     }
     for (Map.Entry<Long, Extent> next = extents.ceilingEntry(newest.from);
         next != null && next.getKey() < newest.end;
         next = extents.ceilingEntry(newest.from)) {
       Extent old = next.getValue();
       extents.remove(old.from);
-      if (old.end > newest.end) extents.put(newest.end, old.since(newest.end));
+      if (old.end > newest.end) extents.put(newest.end, old.startingAt(newest.end));
     }
     extents.put(newest.from, newest);
   }

@@ -11,12 +11,12 @@ import java.util.zip.CRC32C;
 
 /**
  * The CRC32C of each 64 KiB of a stored wdiff. The checksums are in the sidecar or, for a large
- * wdiff, in a {@link DiffSidecar.Table table} at the end of the wdiff. One block of the table is in
- * memory at a time. Thread-safe.
+ * wdiff, in a {@link DiffSidecar.ChecksumTable table} at the end of the wdiff. One block of the
+ * table is in memory at a time. Thread-safe.
  */
 public final class DiffChecksums {
 
-  static final int IN_BLOCK = Payload.CHECKSUM_BLOCK / Integer.BYTES;
+  static final int CHECKSUMS_PER_BLOCK = Payload.CHECKSUM_BLOCK / Integer.BYTES;
 
   private final String name;
   private final long fileBytes;
@@ -30,7 +30,7 @@ public final class DiffChecksums {
   private record TableBlock(int number, ByteBuffer checksums) {}
 
   /** Reads a block of the wdiff, as {@link BlockDevice#read} does. */
-  public interface Blocks {
+  public interface BlockReader {
     void read(long offset, ByteBuffer into) throws IOException;
   }
 
@@ -38,34 +38,34 @@ public final class DiffChecksums {
     this.name = sidecar.fileName();
     this.fileBytes = sidecar.fileBytes();
     this.listed = sidecar.checksums().view().order(ByteOrder.LITTLE_ENDIAN);
-    this.tabled = (int) (sidecar.tableAt() / Payload.CHECKSUM_BLOCK);
+    this.tabled = (int) (sidecar.tableOffset() / Payload.CHECKSUM_BLOCK);
   }
 
   /** The maximum memory that this object uses. */
-  public int sizeBytes() {
+  public int memoryBytes() {
     return listed.limit() + (tabled == 0 ? 0 : Payload.CHECKSUM_BLOCK);
   }
 
   /** The table block that holds this block's checksum; empty if the sidecar holds it. */
   public Optional<Integer> tableBlock(int block) {
-    return block >= tabled ? Optional.empty() : Optional.of(tabled + block / IN_BLOCK);
+    return block >= tabled ? Optional.empty() : Optional.of(tabled + block / CHECKSUMS_PER_BLOCK);
   }
 
   /**
    * @throws CorruptDiffException if the table is damaged
    */
-  public int of(int block, Blocks wdiff) throws IOException {
+  public int checksumOf(int block, BlockReader wdiff) throws IOException {
     if (block >= tabled) return listed.getInt(Integer.BYTES * (block - tabled));
-    int number = block / IN_BLOCK;
+    int number = block / CHECKSUMS_PER_BLOCK;
     Optional<TableBlock> known = last.filter(one -> one.number == number);
     if (known.isEmpty()) last = known = Optional.of(read(number, wdiff));
-    return known.get().checksums.getInt(Integer.BYTES * (block % IN_BLOCK));
+    return known.get().checksums.getInt(Integer.BYTES * (block % CHECKSUMS_PER_BLOCK));
   }
 
-  private TableBlock read(int number, Blocks wdiff) throws IOException {
+  private TableBlock read(int number, BlockReader wdiff) throws IOException {
     long offset = (long) (tabled + number) * Payload.CHECKSUM_BLOCK;
     int length = (int) Math.min(Payload.CHECKSUM_BLOCK, fileBytes - offset);
-    ByteBuffer bytes = BufferPool.aligned(Payload.CHECKSUM_BLOCK).limit(length);
+    ByteBuffer bytes = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK).limit(length);
     wdiff.read(offset, bytes);
     if (Payload.checksumsOf(bytes.flip())[0] != listed.getInt(Integer.BYTES * number))
       throw new CorruptDiffException(
@@ -74,7 +74,7 @@ public final class DiffChecksums {
   }
 
   /** Verifies a wdiff as it is received, even though its table arrives last. */
-  public final class InOrder {
+  public final class StreamVerifier {
     private final CRC32C table = new CRC32C();
     private int block;
 
@@ -82,15 +82,15 @@ public final class DiffChecksums {
      * Checks the next block's checksum. Damaged data may be detected up to 1 GiB later, but always
      * before the table starts.
      */
-    public boolean accepts(int checksum) {
+    public boolean verifyNext(int checksum) {
       int number = block++;
       if (number >= tabled) return checksum == listed.getInt(Integer.BYTES * (number - tabled));
       table.update(BlockChecksums.encoded(checksum));
-      if (block < tabled && block % IN_BLOCK != 0) return true;
-      boolean isRight =
-          (int) table.getValue() == listed.getInt(Integer.BYTES * (number / IN_BLOCK));
+      if (block < tabled && block % CHECKSUMS_PER_BLOCK != 0) return true;
+      boolean isValid =
+          (int) table.getValue() == listed.getInt(Integer.BYTES * (number / CHECKSUMS_PER_BLOCK));
       table.reset();
-      return isRight;
+      return isValid;
     }
   }
 }

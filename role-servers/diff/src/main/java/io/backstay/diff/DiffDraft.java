@@ -9,15 +9,15 @@ import java.nio.ByteBuffer;
 
 /**
  * An incomplete wdiff with a temporary name, written with direct IO. Renaming turns the draft into
- * a diff. Closing a draft before the rename deletes it, unless it was created by {@link #lasting}.
- * Not thread-safe.
+ * a diff. Closing a draft before the rename deletes it, unless it was created by {@link
+ * #openResumable}. Not thread-safe.
  */
 public final class DiffDraft implements DiffOutput, Closeable {
   private final Directory directory;
   private final String name;
   private final BlockDevice device;
-  private final GatheredOutput output;
-  private boolean stays;
+  private final BufferedDeviceOutput output;
+  private boolean isResumable;
 
   /**
    * @param name temporary name; an older file with this name is replaced
@@ -28,15 +28,16 @@ public final class DiffDraft implements DiffOutput, Closeable {
     this.directory = directory;
     this.name = name;
     this.device = directory.createDevice(name, 0);
-    this.output = new GatheredOutput(device, memory);
+    this.output = new BufferedDeviceOutput(device, memory);
   }
 
-  private DiffDraft(Directory directory, String name, BlockDevice device, GatheredOutput output) {
+  private DiffDraft(
+      Directory directory, String name, BlockDevice device, BufferedDeviceOutput output) {
     this.directory = directory;
     this.name = name;
     this.device = device;
     this.output = output;
-    this.stays = true;
+    this.isResumable = true;
   }
 
   /**
@@ -44,9 +45,9 @@ public final class DiffDraft implements DiffOutput, Closeable {
    *
    * @param sizeBytes length of the existing data to keep; the rest is removed
    */
-  public static DiffDraft lasting(
+  public static DiffDraft openResumable(
       Directory directory, String name, long sizeBytes, ByteBuffer memory) throws IOException {
-    try (AppendFile left = directory.append(name)) {
+    try (AppendFile left = directory.openForAppend(name)) {
       if (left.sizeBytes() < sizeBytes)
         throw new IOException(
             "%s has %d bytes, expected %d".formatted(name, left.sizeBytes(), sizeBytes));
@@ -56,7 +57,7 @@ public final class DiffDraft implements DiffOutput, Closeable {
     boolean opened = false;
     try {
       DiffDraft draft =
-          new DiffDraft(directory, name, device, GatheredOutput.behind(device, memory));
+          new DiffDraft(directory, name, device, BufferedDeviceOutput.appendingTo(device, memory));
       opened = true;
       return draft;
     } finally {
@@ -75,8 +76,8 @@ public final class DiffDraft implements DiffOutput, Closeable {
   }
 
   /** Writes all buffered data; more may follow. The data is durable only after {@link #flush}. */
-  public void settle() throws IOException {
-    output.settle();
+  public void writeBuffered() throws IOException {
+    output.writeBuffered();
   }
 
   /** Makes the written data durable. Another thread may write concurrently. */
@@ -103,12 +104,12 @@ public final class DiffDraft implements DiffOutput, Closeable {
   /** Renames the file. The new name is durable only after the directory is synced. */
   public void rename(String newName) throws IOException {
     directory.rename(name, newName);
-    stays = true;
+    isResumable = true;
   }
 
   @Override
   public void close() throws IOException {
     device.close();
-    if (!stays) directory.delete(name);
+    if (!isResumable) directory.delete(name);
   }
 }

@@ -15,8 +15,8 @@ public final class DiffInput implements Closeable {
   private final String name;
   private final Source source;
   private final ByteBuffer window;
-  private ByteBuffer beside = ByteBuffer.allocateDirect(0);
-  private long taken;
+  private ByteBuffer spillBuffer = ByteBuffer.allocateDirect(0);
+  private long consumed;
 
   interface Source extends Closeable {
     /**
@@ -50,7 +50,7 @@ public final class DiffInput implements Closeable {
   public static DiffInput of(String name, BlockDevice device, DiffSidecar sidecar)
       throws IOException {
     try {
-      StoredSource source = new StoredSource(name, device, sidecar);
+      VerifyingInputSource source = new VerifyingInputSource(name, device, sidecar);
       return new DiffInput(name, source, source.window());
     } catch (IOException e) {
       device.close();
@@ -65,7 +65,7 @@ public final class DiffInput implements Closeable {
 
   /** Number of bytes read so far. */
   public long position() {
-    return taken;
+    return consumed;
   }
 
   /**
@@ -73,25 +73,25 @@ public final class DiffInput implements Closeable {
    *
    * @return a direct buffer, valid until the next call
    */
-  public ByteBuffer take(int bytes) throws IOException {
+  public ByteBuffer read(int bytes) throws IOException {
     if (!window.hasRemaining()) source.fill(window);
     if (window.remaining() >= bytes) {
       ByteBuffer piece = window.slice(window.position(), bytes);
       window.position(window.position() + bytes);
-      taken += bytes;
+      consumed += bytes;
       return piece;
     }
-    if (beside.capacity() < bytes) beside = ByteBuffer.allocateDirect(bytes);
-    beside.clear().limit(bytes);
-    while (beside.hasRemaining()) {
+    if (spillBuffer.capacity() < bytes) spillBuffer = ByteBuffer.allocateDirect(bytes);
+    spillBuffer.clear().limit(bytes);
+    while (spillBuffer.hasRemaining()) {
       if (!window.hasRemaining()) source.fill(window);
       if (!window.hasRemaining()) break;
-      int now = Math.min(window.remaining(), beside.remaining());
-      beside.put(window.slice(window.position(), now));
+      int now = Math.min(window.remaining(), spillBuffer.remaining());
+      spillBuffer.put(window.slice(window.position(), now));
       window.position(window.position() + now);
-      taken += now;
+      consumed += now;
     }
-    return beside.flip().slice();
+    return spillBuffer.flip().slice();
   }
 
   /** Skips bytes. Returns false if the input ends first. */
@@ -103,7 +103,7 @@ public final class DiffInput implements Closeable {
       int now = (int) Math.min(window.remaining(), left);
       window.position(window.position() + now);
       left -= now;
-      taken += now;
+      consumed += now;
     }
     return true;
   }

@@ -20,7 +20,7 @@ public interface DiffSource extends Closeable {
    * @throws io.backstay.wdiff.MalformedDiffException with the position and the actual and expected
    *     values
    */
-  Optional<Stretch> next() throws IOException;
+  Optional<DiffExtent> next() throws IOException;
 
   /** Current position in the file, for messages. */
   long position();
@@ -29,11 +29,11 @@ public interface DiffSource extends Closeable {
    * The stored payload of the current extent's record, with its checksum verified. A direct buffer,
    * valid until {@link #next()}. Only for normal extents.
    */
-  ByteBuffer stored() throws IOException;
+  ByteBuffer storedPayload() throws IOException;
 
   /**
    * The decompressed data, trimmed to the current extent. A direct buffer, valid until {@link
    * #next()}. Only for normal extents.
    */
-  ByteBuffer raw(Codecs codecs) throws IOException;
+  ByteBuffer rawData(CodecSet codecs) throws IOException;
 }

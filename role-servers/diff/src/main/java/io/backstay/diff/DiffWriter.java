@@ -18,7 +18,7 @@ public sealed interface DiffWriter extends AutoCloseable
   void add(long offsetSectors, long sectors, Kind kind, ByteBuffer raw) throws IOException;
 
   /** Like {@link #add}, but may skip copying: the data must not change before {@link #finish}. */
-  default void addLasting(long offsetSectors, long sectors, Kind kind, ByteBuffer raw)
+  default void addNoCopy(long offsetSectors, long sectors, Kind kind, ByteBuffer raw)
       throws IOException {
     add(offsetSectors, sectors, kind, raw);
   }

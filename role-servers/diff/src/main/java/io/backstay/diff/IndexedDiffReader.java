@@ -4,9 +4,9 @@ import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.IndexFooter;
 import io.backstay.wdiff.IndexRecord;
-import io.backstay.wdiff.IndexRecord.Shown;
-import io.backstay.wdiff.IndexSuper;
+import io.backstay.wdiff.IndexRecord.PayloadSlice;
 import io.backstay.wdiff.MalformedDiffException;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
@@ -40,20 +40,20 @@ public final class IndexedDiffReader implements DiffSource {
   private final String name;
   private final SeekableByteChannel file;
   private final DiffHeader header;
-  private final IndexSuper end;
+  private final IndexFooter end;
   private final ByteBuffer window =
       ByteBuffer.allocateDirect(INDEX_WINDOW_RECORDS * IndexRecord.SIZE_BYTES).limit(0);
   private final Map<Payload, ByteBuffer> unpacked = new LinkedHashMap<>(16, 0.75f, true);
   private long unpackedBytes;
-  private long unpackedInAll;
+  private long totalUnpacked;
   private int taken;
   private long endSectors;
   private IndexRecord record;
-  private ByteBuffer stored = ByteBuffer.allocateDirect(0);
+  private ByteBuffer storedPayload = ByteBuffer.allocateDirect(0);
 
   private record Payload(long fileOffset, DiffRecord record) {
-    static Payload of(Shown shown) {
-      return new Payload(shown.fileOffset(), shown.payload(0));
+    static Payload of(PayloadSlice payloadSlice) {
+      return new Payload(payloadSlice.fileOffset(), payloadSlice.toDiffRecord(0));
     }
   }
 
@@ -73,7 +73,7 @@ public final class IndexedDiffReader implements DiffSource {
       header = DiffHeader.read(first.flip());
       if (header.format() != DiffHeader.Format.INDEXED)
         throw new MalformedDiffException("expected an indexed wdiff, but found a sorted one");
-      end = superOf(fileBytes);
+      end = readSuper(fileBytes);
     } catch (MalformedDiffException e) {
       file.close();
       throw new MalformedDiffException("%s: %s".formatted(name, e.getMessage()));
@@ -83,14 +83,14 @@ public final class IndexedDiffReader implements DiffSource {
     }
   }
 
-  private IndexSuper superOf(long fileBytes) throws IOException {
-    int least = DiffHeader.SIZE_BYTES + IndexSuper.SIZE_BYTES;
+  private IndexFooter readSuper(long fileBytes) throws IOException {
+    int least = DiffHeader.SIZE_BYTES + IndexFooter.SIZE_BYTES;
     if (fileBytes < least)
       throw new MalformedDiffException(
           "it has %d bytes; expected at least %d".formatted(fileBytes, least));
-    ByteBuffer last = ByteBuffer.allocateDirect(IndexSuper.SIZE_BYTES);
-    fill(fileBytes - IndexSuper.SIZE_BYTES, last);
-    return IndexSuper.read(last.flip(), fileBytes);
+    ByteBuffer last = ByteBuffer.allocateDirect(IndexFooter.SIZE_BYTES);
+    fill(fileBytes - IndexFooter.SIZE_BYTES, last);
+    return IndexFooter.read(last.flip(), fileBytes);
   }
 
   @Override
@@ -104,12 +104,12 @@ public final class IndexedDiffReader implements DiffSource {
   }
 
   /** Position and length of the index. */
-  public IndexSuper index() {
+  public IndexFooter index() {
     return end;
   }
 
   @Override
-  public Optional<Stretch> next() throws IOException {
+  public Optional<DiffExtent> next() throws IOException {
     if (taken == end.records()) return Optional.empty();
     long at = position();
     if (!window.hasRemaining()) {
@@ -132,19 +132,21 @@ public final class IndexedDiffReader implements DiffSource {
     endSectors = record.endSectors();
     if (record.kind() != Kind.NORMAL)
       return Optional.of(
-          Stretch.of(
+          DiffExtent.of(
               DiffRecord.withoutData(record.offsetSectors(), record.sectors(), record.kind(), 0)));
-    Shown shown = record.data();
-    if (shown.fileOffset() > end.indexOffset() - shown.dataBytes())
+    PayloadSlice payloadSlice = record.data();
+    if (payloadSlice.fileOffset() > end.indexOffset() - payloadSlice.dataBytes())
       throw malformed(
           at,
           "a payload of %d bytes at byte %d extends into the index, which begins at %d"
-              .formatted(shown.dataBytes(), shown.fileOffset(), end.indexOffset()));
+              .formatted(payloadSlice.dataBytes(), payloadSlice.fileOffset(), end.indexOffset()));
     // The payload's address on the volume is known only if the record uses the whole payload.
-    DiffRecord payload = shown.payload(0);
-    if (payload.sectors() == record.sectors()) payload = shown.payload(record.offsetSectors());
+    DiffRecord payload = payloadSlice.toDiffRecord(0);
+    if (payload.sectors() == record.sectors())
+      payload = payloadSlice.toDiffRecord(record.offsetSectors());
     return Optional.of(
-        new Stretch(record.offsetSectors(), record.sectors(), shown.fromSector(), payload));
+        new DiffExtent(
+            record.offsetSectors(), record.sectors(), payloadSlice.fromSector(), payload));
   }
 
   @Override
@@ -153,55 +155,57 @@ public final class IndexedDiffReader implements DiffSource {
   }
 
   @Override
-  public ByteBuffer stored() throws IOException {
+  public ByteBuffer storedPayload() throws IOException {
     if (record == null || record.kind() != Kind.NORMAL)
       throw new IllegalStateException("no payload is available for " + record);
-    Shown shown = record.data();
-    if (stored.capacity() < shown.dataBytes())
-      stored = ByteBuffer.allocateDirect(shown.dataBytes());
-    fill(shown.fileOffset(), stored.clear().limit(shown.dataBytes()));
-    ByteBuffer bytes = stored.flip().slice();
-    if (!shown.payload(0).matches(bytes))
+    PayloadSlice payloadSlice = record.data();
+    if (storedPayload.capacity() < payloadSlice.dataBytes())
+      storedPayload = ByteBuffer.allocateDirect(payloadSlice.dataBytes());
+    fill(payloadSlice.fileOffset(), storedPayload.clear().limit(payloadSlice.dataBytes()));
+    ByteBuffer bytes = storedPayload.flip().slice();
+    if (!payloadSlice.toDiffRecord(0).matchesPayload(bytes))
       throw malformed(
-          shown.fileOffset(),
+          payloadSlice.fileOffset(),
           "the payload for sector %d has checksum %08x, but its record says %08x"
-              .formatted(record.offsetSectors(), WalbChecksum.of(bytes, 0), shown.checksum()));
+              .formatted(
+                  record.offsetSectors(), WalbChecksum.of(bytes, 0), payloadSlice.checksum()));
     return bytes;
   }
 
   @Override
-  public ByteBuffer raw(Codecs codecs) throws IOException {
-    Shown shown = record.data();
+  public ByteBuffer rawData(CodecSet codecs) throws IOException {
+    PayloadSlice payloadSlice = record.data();
     return unpacked(codecs)
         .slice(
-            shown.fromSector() * LogLayout.SECTOR_BYTES, record.sectors() * LogLayout.SECTOR_BYTES);
+            payloadSlice.fromSector() * LogLayout.SECTOR_BYTES,
+            record.sectors() * LogLayout.SECTOR_BYTES);
   }
 
-  private ByteBuffer unpacked(Codecs codecs) throws IOException {
+  private ByteBuffer unpacked(CodecSet codecs) throws IOException {
     Payload payload = Payload.of(record.data());
     ByteBuffer known = unpacked.get(payload);
     if (known != null) return known;
-    ByteBuffer bytes = stored();
+    ByteBuffer bytes = storedPayload();
     if (payload.record().compression() == Compression.Type.NONE
         && payload.record().sectors() == record.sectors()) return bytes;
-    unpackedInAll += payload.record().rawBytes();
-    if (unpackedInAll / UNPACKED_PER_BYTE_MAX > file.size())
+    totalUnpacked += payload.record().uncompressedBytes();
+    if (totalUnpacked / UNPACKED_PER_BYTE_MAX > file.size())
       throw malformed(
           position(), "its index refers to the same payloads too many times; reading stopped");
-    ByteBuffer room = ByteBuffer.allocateDirect(payload.record().rawBytes());
+    ByteBuffer buffer = ByteBuffer.allocateDirect(payload.record().uncompressedBytes());
     try {
-      codecs.unpack(payload.record(), bytes, room);
+      codecs.decompress(payload.record(), bytes, buffer);
     } catch (MalformedDiffException e) {
       throw malformed(payload.fileOffset(), e.getMessage());
     }
-    unpacked.put(payload, room.flip());
-    unpackedBytes += room.capacity();
+    unpacked.put(payload, buffer.flip());
+    unpackedBytes += buffer.capacity();
     Iterator<ByteBuffer> eldest = unpacked.values().iterator();
     while (unpackedBytes > CACHED_BYTES_MAX && unpacked.size() > 1) {
       unpackedBytes -= eldest.next().capacity();
       eldest.remove();
     }
-    return room;
+    return buffer;
   }
 
   private void fill(long offset, ByteBuffer into) throws IOException {

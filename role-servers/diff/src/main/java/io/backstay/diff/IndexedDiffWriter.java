@@ -4,9 +4,9 @@ import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.IndexFooter;
 import io.backstay.wdiff.IndexRecord;
-import io.backstay.wdiff.IndexRecord.Shown;
-import io.backstay.wdiff.IndexSuper;
+import io.backstay.wdiff.IndexRecord.PayloadSlice;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.WalbChecksum;
@@ -25,7 +25,7 @@ public final class IndexedDiffWriter implements DiffWriter {
   private final DiffOutput out;
   private final SeekableByteChannel spool;
   private final Compression compression;
-  private final Codecs codecs = new Codecs();
+  private final CodecSet codecs = new CodecSet();
   private final ByteBuffer index = ByteBuffer.allocateDirect(BUFFER_BYTES);
   private ByteBuffer payload = ByteBuffer.allocateDirect(BUFFER_BYTES);
   private long bytes;
@@ -71,7 +71,7 @@ public final class IndexedDiffWriter implements DiffWriter {
     long sector = offsetSectors;
     while (sector < endSectors) {
       int piece = pieceAt(sector, endSectors - sector);
-      index(new IndexRecord(sector, piece, kind, Shown.NOTHING));
+      index(new IndexRecord(sector, piece, kind, PayloadSlice.NONE));
       sector += piece;
     }
   }
@@ -86,10 +86,10 @@ public final class IndexedDiffWriter implements DiffWriter {
   }
 
   private void addNormal(long offsetSectors, int sectors, ByteBuffer raw) throws IOException {
-    int room = Codecs.roomFor(raw.remaining());
-    if (payload.capacity() < room) payload = ByteBuffer.allocateDirect(room);
+    int neededBytes = CodecSet.maxCompressedBytes(raw.remaining());
+    if (payload.capacity() < neededBytes) payload = ByteBuffer.allocateDirect(neededBytes);
     payload.clear();
-    Compression.Type type = codecs.compress(compression, Codecs.direct(raw), payload);
+    Compression.Type type = codecs.compress(compression, CodecSet.toDirect(raw), payload);
     payload.flip();
     addStored(
         new DiffRecord(
@@ -114,8 +114,8 @@ public final class IndexedDiffWriter implements DiffWriter {
     while (shown < record.sectors()) {
       long sector = record.offsetSectors() + shown;
       int piece = pieceAt(sector, record.sectors() - shown);
-      Shown data =
-          new Shown(
+      PayloadSlice data =
+          new PayloadSlice(
               record.compression(),
               at,
               record.dataBytes(),
@@ -152,8 +152,8 @@ public final class IndexedDiffWriter implements DiffWriter {
     spill();
     spool.position(0);
     while (spool.read(index.clear()) >= 0) write(index.flip());
-    ByteBuffer end = ByteBuffer.allocateDirect(IndexSuper.SIZE_BYTES);
-    new IndexSuper(indexOffset, records, ios).write(end);
+    ByteBuffer end = ByteBuffer.allocateDirect(IndexFooter.SIZE_BYTES);
+    new IndexFooter(indexOffset, records, ios).write(end);
     write(end.flip());
   }
 

@@ -8,25 +8,25 @@ import net.jpountz.lz4.LZ4SafeDecompressor;
 
 /** Raw lz4 blocks, without a frame or a length prefix. */
 final class Lz4Codec implements Codec {
-  private final LZ4Compressor packing;
-  private final LZ4SafeDecompressor unpacking;
+  private final LZ4Compressor compressor;
+  private final LZ4SafeDecompressor decompressor;
 
   Lz4Codec(int level) {
     LZ4Factory factory = LZ4Factory.fastestInstance();
-    packing = level == 0 ? factory.fastCompressor() : factory.highCompressor(level);
-    unpacking = factory.safeDecompressor();
+    compressor = level == 0 ? factory.fastCompressor() : factory.highCompressor(level);
+    decompressor = factory.safeDecompressor();
   }
 
   @Override
   public int compress(ByteBuffer raw, ByteBuffer into) {
-    return packing.compress(
+    return compressor.compress(
         raw, raw.position(), raw.remaining(), into, into.position(), into.remaining());
   }
 
   @Override
   public int decompress(ByteBuffer stored, ByteBuffer into) throws UnreadableException {
     try {
-      return unpacking.decompress(
+      return decompressor.decompress(
           stored, stored.position(), stored.remaining(), into, into.position(), into.remaining());
     } catch (LZ4Exception e) {
       throw new UnreadableException(e.getMessage());

@@ -5,7 +5,7 @@ import static io.backstay.wire.Payload.CHECKSUM_BLOCK;
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
-import io.backstay.wdiff.DiffPack.Reading;
+import io.backstay.wdiff.DiffPack.ReadResult;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.MalformedDiffException;
 import io.backstay.wlog.SessionUuid;
@@ -27,17 +27,17 @@ import java.util.Optional;
 public final class SortedDiffReader implements DiffSource {
   private final DiffInput in;
   private final DiffHeader header;
-  private final UnpackedCache unpacked = new UnpackedCache();
+  private final LastPayloadCache unpacked = new LastPayloadCache();
   private Iterator<DiffRecord> records = List.<DiffRecord>of().iterator();
   private DiffRecord record;
-  private Payload payload = Payload.PASSED;
-  private ByteBuffer stored;
+  private PayloadState payload = PayloadState.PASSED;
+  private ByteBuffer storedPayload;
   private long endSectors;
-  private boolean over;
-  private int packs;
+  private boolean atEnd;
+  private int packCount;
 
   /** The position of the input relative to the last record's payload. */
-  private enum Payload {
+  private enum PayloadState {
     AHEAD,
     TAKEN,
     PASSED
@@ -51,7 +51,7 @@ public final class SortedDiffReader implements DiffSource {
   public SortedDiffReader(DiffInput in) throws IOException {
     this.in = in;
     try {
-      header = DiffHeader.read(in.take(DiffHeader.SIZE_BYTES));
+      header = DiffHeader.read(in.read(DiffHeader.SIZE_BYTES));
       if (header.format() != DiffHeader.Format.SORTED)
         throw new MalformedDiffException("expected a sorted wdiff, but found an indexed one");
     } catch (MalformedDiffException e) {
@@ -74,16 +74,16 @@ public final class SortedDiffReader implements DiffSource {
   }
 
   /** Number of packs read so far, not counting the end pack. */
-  public int packs() {
-    return packs;
+  public int packCount() {
+    return packCount;
   }
 
   @Override
-  public Optional<Stretch> next() throws IOException {
-    if (payload == Payload.AHEAD && !in.skip(record.dataBytes())) throw cutOff();
-    payload = Payload.PASSED;
+  public Optional<DiffExtent> next() throws IOException {
+    if (payload == PayloadState.AHEAD && !in.skip(record.dataBytes())) throw truncatedError();
+    payload = PayloadState.PASSED;
     while (!records.hasNext()) {
-      if (over) return Optional.empty();
+      if (atEnd) return Optional.empty();
       readPack();
     }
     record = records.next();
@@ -92,34 +92,36 @@ public final class SortedDiffReader implements DiffSource {
           "a record starts at sector %d, but the previous record extends to sector %d"
               .formatted(record.offsetSectors(), endSectors));
     endSectors = record.endSectors();
-    unpacked.forget();
-    if (record.dataBytes() > 0) payload = Payload.AHEAD;
-    return Optional.of(Stretch.of(record));
+    unpacked.clear();
+    if (record.dataBytes() > 0) payload = PayloadState.AHEAD;
+    return Optional.of(DiffExtent.of(record));
   }
 
   private void readPack() throws IOException {
-    ByteBuffer head = in.take(DiffPack.HEADER_BYTES);
+    ByteBuffer head = in.read(DiffPack.HEADER_BYTES);
     if (!head.hasRemaining()) throw malformed("it ends without an end pack");
-    if (head.remaining() < DiffPack.HEADER_BYTES) throw cutOff();
+    if (head.remaining() < DiffPack.HEADER_BYTES) throw truncatedError();
     switch (DiffPack.read(head)) {
-      case Reading.Pack(DiffPack pack) -> {
-        packs++;
+      case ReadResult.Pack(DiffPack pack) -> {
+        packCount++;
         records = pack.records().iterator();
       }
-      case Reading.End() -> {
-        over = true;
+      case ReadResult.End() -> {
+        atEnd = true;
         skipTable();
       }
-      case Reading.Invalid(String found) -> throw malformed(found);
+      case ReadResult.Invalid(String found) -> throw malformed(found);
     }
   }
 
-  /** Nothing may follow the end pack, except a {@link io.backstay.wdiff.DiffSidecar.Table}. */
+  /**
+   * Nothing may follow the end pack, except a {@link io.backstay.wdiff.DiffSidecar.ChecksumTable}.
+   */
   private void skipTable() throws IOException {
     long blocks = Math.ceilDiv(in.position(), CHECKSUM_BLOCK);
     long end = blocks * (CHECKSUM_BLOCK + Integer.BYTES);
-    if (!in.take(1).hasRemaining()) return;
-    if (!in.skip(end - in.position()) || in.take(1).hasRemaining())
+    if (!in.read(1).hasRemaining()) return;
+    if (!in.skip(end - in.position()) || in.read(1).hasRemaining())
       throw malformed("there are bytes after the end pack");
   }
 
@@ -129,30 +131,31 @@ public final class SortedDiffReader implements DiffSource {
   }
 
   @Override
-  public ByteBuffer stored() throws IOException {
-    if (payload == Payload.AHEAD) {
-      stored = in.take(record.dataBytes());
-      payload = Payload.PASSED;
-      if (stored.remaining() < record.dataBytes()) throw cutOff();
-      if (!record.matches(stored))
+  public ByteBuffer storedPayload() throws IOException {
+    if (payload == PayloadState.AHEAD) {
+      storedPayload = in.read(record.dataBytes());
+      payload = PayloadState.PASSED;
+      if (storedPayload.remaining() < record.dataBytes()) throw truncatedError();
+      if (!record.matchesPayload(storedPayload))
         throw malformed(
             "the payload for sector %d has checksum %08x, but its record says %08x"
-                .formatted(record.offsetSectors(), WalbChecksum.of(stored, 0), record.checksum()));
-      payload = Payload.TAKEN;
+                .formatted(
+                    record.offsetSectors(), WalbChecksum.of(storedPayload, 0), record.checksum()));
+      payload = PayloadState.TAKEN;
     }
-    if (payload == Payload.PASSED)
+    if (payload == PayloadState.PASSED)
       throw new IllegalStateException("no payload is available for " + record);
-    return stored.duplicate();
+    return storedPayload.duplicate();
   }
 
   @Override
-  public ByteBuffer raw(Codecs codecs) throws IOException {
-    ByteBuffer bytes = stored();
+  public ByteBuffer rawData(CodecSet codecs) throws IOException {
+    ByteBuffer bytes = storedPayload();
     if (record.compression() == Compression.Type.NONE) return bytes;
-    return unpacked.of(name(), codecs, record, bytes);
+    return unpacked.decompress(name(), codecs, record, bytes);
   }
 
-  private MalformedDiffException cutOff() {
+  private MalformedDiffException truncatedError() {
     return malformed("it ends in the middle of a pack");
   }
 

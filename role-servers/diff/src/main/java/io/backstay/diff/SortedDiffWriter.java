@@ -1,11 +1,11 @@
 package io.backstay.diff;
 
-import io.backstay.diff.PackSlot.Part;
+import io.backstay.diff.DiffPackBuilder.Part;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
 import io.backstay.wdiff.DiffRecord;
@@ -26,10 +26,10 @@ import java.util.Optional;
  */
 public final class SortedDiffWriter implements DiffWriter {
   /** Memory needed for each pack that is being built. */
-  public static final int MEMORY_BYTES = PackSlot.MEMORY_BYTES;
+  public static final int MEMORY_BYTES = DiffPackBuilder.MEMORY_BYTES;
 
   /** Uncompressed size of the data in a full pack. */
-  public static final int PACK_BYTES = PackSlot.RAW_BYTES;
+  public static final int PACK_BYTES = DiffPackBuilder.RAW_BYTES;
 
   /** Extents without data that are longer than this are split into extra-large records. */
   private static final int LONG_SECTORS = 32 * DiffRecord.WRITTEN_SECTORS_MAX;
@@ -42,19 +42,19 @@ public final class SortedDiffWriter implements DiffWriter {
 
   private final DiffOutput out;
   private final Compression compression;
-  private final Packing packing;
+  private final PackEncoder packing;
   private final BlockChecksums checksums = new BlockChecksums();
-  private Column firstSectors = new Column();
+  private PackedNumberList firstSectors = new PackedNumberList();
   private int packCount;
   private long listedBytesMax = Long.MAX_VALUE;
-  private Optional<DiffSidecar.Table> table = Optional.empty();
+  private Optional<DiffSidecar.ChecksumTable> table = Optional.empty();
   private long endSectors;
   private boolean finished;
 
   /** Compresses in the caller's thread. Writes the file's header. */
   public SortedDiffWriter(DiffOutput out, SessionUuid uuid, Compression compression)
       throws IOException {
-    this(out, uuid, compression, new Packing.Alone(new PackSlot(compression)));
+    this(out, uuid, compression, new PackEncoder.Serial(new DiffPackBuilder(compression)));
   }
 
   /**
@@ -65,7 +65,7 @@ public final class SortedDiffWriter implements DiffWriter {
   public SortedDiffWriter(
       DiffOutput out, SessionUuid uuid, Compression compression, ByteBuffer memory)
       throws IOException {
-    this(out, uuid, compression, new Packing.Alone(new PackSlot(compression, memory)));
+    this(out, uuid, compression, new PackEncoder.Serial(new DiffPackBuilder(compression, memory)));
   }
 
   /**
@@ -76,14 +76,14 @@ public final class SortedDiffWriter implements DiffWriter {
    *     buffers
    */
   public SortedDiffWriter(
-      DiffOutput out, SessionUuid uuid, Compression compression, Time time, List<ByteBuffer> memory)
+      DiffOutput out, SessionUuid uuid, Compression compression, Env env, List<ByteBuffer> memory)
       throws IOException {
     this(
         out,
         uuid,
         compression,
-        new Packing.Beside(
-            time, memory.stream().map(one -> new PackSlot(compression, one)).toList()));
+        new PackEncoder.Parallel(
+            env, memory.stream().map(one -> new DiffPackBuilder(compression, one)).toList()));
   }
 
   /**
@@ -97,11 +97,12 @@ public final class SortedDiffWriter implements DiffWriter {
   public static SortedDiffWriter resume(
       DiffOutput out, BlockDevice written, Compression compression) throws IOException {
     SortedDiffWriter writer =
-        new SortedDiffWriter(out, compression, new Packing.Alone(new PackSlot(compression)));
-    writer.allowTable(LISTED_BYTES_MAX);
+        new SortedDiffWriter(
+            out, compression, new PackEncoder.Serial(new DiffPackBuilder(compression)));
+    writer.enableChecksumTable(LISTED_BYTES_MAX);
     boolean read = false;
     try {
-      writer.readAgain(written);
+      writer.scanExisting(written);
       read = true;
       return writer;
     } finally {
@@ -109,27 +110,28 @@ public final class SortedDiffWriter implements DiffWriter {
     }
   }
 
-  private void readAgain(BlockDevice written) throws IOException {
+  private void scanExisting(BlockDevice written) throws IOException {
     long bytes = written.sizeBytes();
-    DiffInput in = UnfinishedSource.input(written, checksums);
+    DiffInput in = DraftInputSource.input(written, checksums);
     try (SortedDiffReader reader = new SortedDiffReader(in)) {
-      for (int packs = 0; reader.position() < bytes; packs = reader.packs()) {
-        Stretch stretch = reader.next().orElseThrow(() -> new IOException(in.name() + " is whole"));
-        if (stretch.record().dataBytes() > 0) reader.stored();
-        if (reader.packs() > packs) addPack(stretch.offsetSectors());
-        endSectors = stretch.endSectors();
+      for (int packs = 0; reader.position() < bytes; packs = reader.packCount()) {
+        DiffExtent diffExtent =
+            reader.next().orElseThrow(() -> new IOException(in.name() + " is whole"));
+        if (diffExtent.record().dataBytes() > 0) reader.storedPayload();
+        if (reader.packCount() > packs) addPack(diffExtent.offsetSectors());
+        endSectors = diffExtent.endSectors();
       }
     }
   }
 
-  private SortedDiffWriter(DiffOutput out, Compression compression, Packing packing) {
+  private SortedDiffWriter(DiffOutput out, Compression compression, PackEncoder packing) {
     this.out = out;
     this.compression = compression;
     this.packing = packing;
   }
 
   private SortedDiffWriter(
-      DiffOutput out, SessionUuid uuid, Compression compression, Packing packing)
+      DiffOutput out, SessionUuid uuid, Compression compression, PackEncoder packing)
       throws IOException {
     this(out, compression, packing);
     ByteBuffer header = ByteBuffer.allocateDirect(DiffHeader.SIZE_BYTES);
@@ -143,16 +145,16 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   @Override
-  public void addLasting(long offsetSectors, long sectors, Kind kind, ByteBuffer raw)
+  public void addNoCopy(long offsetSectors, long sectors, Kind kind, ByteBuffer raw)
       throws IOException {
-    add(offsetSectors, sectors, kind, raw, packing::putLasting);
+    add(offsetSectors, sectors, kind, raw, packing::putNoCopy);
   }
 
-  private interface Putting {
-    void put(Part part, Packing.Ready ready) throws IOException;
+  private interface PartSink {
+    void put(Part part, PackEncoder.PackConsumer packConsumer) throws IOException;
   }
 
-  private void add(long offsetSectors, long sectors, Kind kind, ByteBuffer raw, Putting putting)
+  private void add(long offsetSectors, long sectors, Kind kind, ByteBuffer raw, PartSink sink)
       throws IOException {
     if (kind == Kind.NORMAL && raw.remaining() != sectors * LogLayout.SECTOR_BYTES)
       throw new IllegalArgumentException(
@@ -168,7 +170,7 @@ public final class SortedDiffWriter implements DiffWriter {
                   now * LogLayout.SECTOR_BYTES)
               : raw;
       advance(offsetSectors + done, now);
-      putting.put(new Part.Raw(offsetSectors + done, now, kind, data), this::write);
+      sink.put(new Part.Raw(offsetSectors + done, now, kind, data), this::write);
     }
   }
 
@@ -211,7 +213,7 @@ public final class SortedDiffWriter implements DiffWriter {
    * @param bytesMax size limit for the sidecar's checksums and packs; above it, the checksums go
    *     into a table in the wdiff
    */
-  public void allowTable(long bytesMax) {
+  public void enableChecksumTable(long bytesMax) {
     listedBytesMax = bytesMax;
   }
 
@@ -223,11 +225,11 @@ public final class SortedDiffWriter implements DiffWriter {
    */
   public void finish(DiffDraft draft) throws IOException {
     finish();
-    if (checksums.ofTable().isEmpty()) return;
+    if (checksums.tableChecksums().isEmpty()) return;
     write(ByteBuffer.allocate(Math.floorMod(-checksums.bytes(), Payload.CHECKSUM_BLOCK)));
-    draft.settle();
+    draft.writeBuffered();
     BlockChecksums written = new BlockChecksums();
-    ByteBuffer window = BufferPool.aligned(16 * Payload.CHECKSUM_BLOCK);
+    ByteBuffer window = BufferPool.allocateAligned(16 * Payload.CHECKSUM_BLOCK);
     try (BlockDevice file = draft.open()) {
       for (long at = 0; at < checksums.bytes(); at += window.limit()) {
         file.read(
@@ -240,11 +242,11 @@ public final class SortedDiffWriter implements DiffWriter {
     }
     if (!written.checksums().equals(checksums()))
       throw new IOException("read-back verification of a new wdiff failed");
-    table = Optional.of(new DiffSidecar.Table(checksums.bytes(), packCount));
+    table = Optional.of(new DiffSidecar.ChecksumTable(checksums.bytes(), packCount));
   }
 
   /** Present after {@link #finish(DiffDraft)}, if the wdiff is large. */
-  public Optional<DiffSidecar.Table> table() {
+  public Optional<DiffSidecar.ChecksumTable> table() {
     return table;
   }
 
@@ -255,17 +257,18 @@ public final class SortedDiffWriter implements DiffWriter {
 
   @Override
   public long fileBytes() {
-    return checksums.bytes() + table.map(_ -> checksums.ofTable().orElseThrow().bytes()).orElse(0L);
+    return checksums.bytes()
+        + table.map(_ -> checksums.tableChecksums().orElseThrow().bytes()).orElse(0L);
   }
 
   /** First address of each written pack, in sectors, in sidecar format. */
-  public Bytes packs() {
+  public Bytes packAddresses() {
     return firstSectors.toBytes();
   }
 
   /** The CRC32C of each 64 KiB block written so far, in sidecar format. */
   public Bytes checksums() {
-    return checksums.ofTable().orElse(checksums).checksums();
+    return checksums.tableChecksums().orElse(checksums).checksums();
   }
 
   @Override
@@ -273,7 +276,7 @@ public final class SortedDiffWriter implements DiffWriter {
     packing.close();
   }
 
-  private void write(PackSlot pack) throws IOException {
+  private void write(DiffPackBuilder pack) throws IOException {
     addPack(pack.firstSector());
     write(pack.encoded());
   }
@@ -285,8 +288,8 @@ public final class SortedDiffWriter implements DiffWriter {
       firstSectors.addLong(firstSector);
       return;
     }
-    checksums.summarise();
-    firstSectors = new Column();
+    checksums.switchToTable();
+    firstSectors = new PackedNumberList();
   }
 
   private void write(ByteBuffer bytes) throws IOException {

@@ -10,23 +10,23 @@ final class ZstdCodec implements Codec {
   /** The xz level that corresponds to walb's level 0. */
   private static final int LEVEL_DEFAULT = 1;
 
-  private final ZstdCompressCtx packing = new ZstdCompressCtx();
-  private final ZstdDecompressCtx unpacking = new ZstdDecompressCtx();
+  private final ZstdCompressCtx compressor = new ZstdCompressCtx();
+  private final ZstdDecompressCtx decompressor = new ZstdDecompressCtx();
 
   ZstdCodec(int level) {
-    packing.setLevel(level == 0 ? LEVEL_DEFAULT : level).setContentSize(true).setChecksum(false);
+    compressor.setLevel(level == 0 ? LEVEL_DEFAULT : level).setContentSize(true).setChecksum(false);
   }
 
   @Override
   public int compress(ByteBuffer raw, ByteBuffer into) {
-    return packing.compressDirectByteBuffer(
+    return compressor.compressDirectByteBuffer(
         into, into.position(), into.remaining(), raw, raw.position(), raw.remaining());
   }
 
   @Override
   public int decompress(ByteBuffer stored, ByteBuffer into) throws UnreadableException {
     try {
-      return unpacking.decompressDirectByteBuffer(
+      return decompressor.decompressDirectByteBuffer(
           into, into.position(), into.remaining(), stored, stored.position(), stored.remaining());
     } catch (ZstdException e) {
       throw new UnreadableException(e.getMessage());
@@ -35,7 +35,7 @@ final class ZstdCodec implements Codec {
 
   @Override
   public void close() {
-    packing.close();
-    unpacking.close();
+    compressor.close();
+    decompressor.close();
   }
 }

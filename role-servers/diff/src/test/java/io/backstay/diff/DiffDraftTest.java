@@ -48,7 +48,7 @@ class DiffDraftTest {
       disk.beforeEachOperation(operation -> {
         if (operation.startsWith("write ")) writes.add(operation);
       });
-      draft.write(BufferPool.aligned(10 * MEMORY_BYTES));
+      draft.write(BufferPool.allocateAligned(10 * MEMORY_BYTES));
       assertThat(writes).hasSize(1);
     }
   }
@@ -92,18 +92,18 @@ class DiffDraftTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new DiffDraft(directory, "draft.tmp", ByteBuffer.allocate(8192)));
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> new DiffDraft(directory, "draft.tmp", BufferPool.aligned(5000)));
+        .isThrownBy(() -> new DiffDraft(directory, "draft.tmp", BufferPool.allocateAligned(5000)));
   }
 
   private DiffDraft draft() throws IOException {
-    return new DiffDraft(directory, "draft.tmp", BufferPool.aligned(MEMORY_BYTES));
+    return new DiffDraft(directory, "draft.tmp", BufferPool.allocateAligned(MEMORY_BYTES));
   }
 
   private ByteBuffer piece(int bytes) {
     byte[] content = new byte[bytes];
     random.nextBytes(content);
     boolean aligned = random.nextBoolean();
-    ByteBuffer piece = aligned ? BufferPool.aligned(bytes) : ByteBuffer.allocate(bytes);
+    ByteBuffer piece = aligned ? BufferPool.allocateAligned(bytes) : ByteBuffer.allocate(bytes);
     return piece.put(content).flip();
   }
 

@@ -7,7 +7,7 @@ import io.backstay.chain.Snap;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
 import io.backstay.twin.Brief;
@@ -30,13 +30,13 @@ class DiffInputTest {
   @Test
   void writtenDataIsReadBackAccordingToItsSidecar() throws IOException {
     DiffSidecar sidecar = write();
-    try (DiffMerge diffs = stored(sidecar)) {
-      int stretches = 0;
+    try (MergingDiffReader diffs = stored(sidecar)) {
+      int extents = 0;
       while (diffs.next()) {
-        assertThat(diffs.raw().remaining()).isEqualTo(512 * diffs.sectors());
-        stretches++;
+        assertThat(diffs.rawData().remaining()).isEqualTo(512 * diffs.sectors());
+        extents++;
       }
-      assertThat(stretches).isEqualTo(300);
+      assertThat(extents).isEqualTo(300);
     }
   }
 
@@ -44,7 +44,7 @@ class DiffInputTest {
   void aFlippedBitIsDetectedByItsBlockEvenInAnUnreadPayload() throws IOException {
     DiffSidecar sidecar = write();
     disk.rot("/diffs/d.wdiff", 280_000, 3);
-    try (DiffMerge diffs = stored(sidecar)) {
+    try (MergingDiffReader diffs = stored(sidecar)) {
       assertThatThrownBy(
               () -> {
                 while (diffs.next()) {}
@@ -59,7 +59,7 @@ class DiffInputTest {
   @Test
   void aFileOfTheWrongLengthIsRefused() throws IOException {
     DiffSidecar sidecar = write();
-    try (AppendFile file = directory.append("d.wdiff")) {
+    try (AppendFile file = directory.openForAppend("d.wdiff")) {
       file.append(ByteBuffer.allocate(1));
     }
     assertThatThrownBy(() -> stored(sidecar))
@@ -69,13 +69,13 @@ class DiffInputTest {
                 .formatted(sidecar.fileBytes() + 1, sidecar.fileBytes()));
   }
 
-  private DiffMerge stored(DiffSidecar sidecar) throws IOException {
+  private MergingDiffReader stored(DiffSidecar sidecar) throws IOException {
     DiffInput input = DiffInput.of("d.wdiff", directory.openDevice("d.wdiff"), sidecar);
-    return new DiffMerge(List.of(new SortedDiffReader(input)));
+    return new MergingDiffReader(List.of(new SortedDiffReader(input)));
   }
 
   private DiffSidecar write() throws IOException {
-    try (AppendFile file = directory.append("d.wdiff");
+    try (AppendFile file = directory.openForAppend("d.wdiff");
         SortedDiffWriter writer =
             new SortedDiffWriter(DiffOutput.to(file), Wdiffs.UUID, Compression.DEFAULT)) {
       byte[] data = new byte[1024];
@@ -86,7 +86,7 @@ class DiffInputTest {
       }
       writer.finish();
       file.sync();
-      return sidecar(writer.fileBytes(), writer.packs(), writer.checksums());
+      return sidecar(writer.fileBytes(), writer.packAddresses(), writer.checksums());
     }
   }
 
@@ -95,7 +95,7 @@ class DiffInputTest {
     Cut end = Brief.cut(1, 99, 11, Instant.EPOCH, Optional.empty(), false, Optional.empty());
     return new DiffSidecar(
         "vol0",
-        new Session(1, Wdiffs.UUID, Optional.of(10L), 0),
+        new LogSession(1, Wdiffs.UUID, Optional.of(10L), 0),
         Snap.clean(10),
         Snap.clean(11),
         begin,

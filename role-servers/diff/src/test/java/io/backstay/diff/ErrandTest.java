@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.CountDownLatch;
@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class ErrandTest {
-  private static BackgroundTask errand(BackgroundTask.Work work) {
-    return new BackgroundTask("reading f", work, Time.system());
+  private static BackgroundTask errand(BackgroundTask.Body body) {
+    return new BackgroundTask("reading f", body, Env.system());
   }
 
   @Test
@@ -55,7 +55,7 @@ class ErrandTest {
         .isInstanceOf(InterruptedIOException.class)
         .hasMessage("reading f");
     go.countDown();
-    errand.end();
+    errand.awaitQuietly();
     assertThat(done).isTrue();
     assertThat(Thread.interrupted()).isTrue();
     errand.await();

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.IndexFooter;
 import io.backstay.wdiff.IndexRecord;
-import io.backstay.wdiff.IndexRecord.Shown;
-import io.backstay.wdiff.IndexSuper;
+import io.backstay.wdiff.IndexRecord.PayloadSlice;
 import io.backstay.wdiff.MalformedDiffException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -125,8 +125,8 @@ class HostileWdiffIT {
 
   @Test
   void anUnsortedIndexIsRefused() {
-    IndexRecord one = new IndexRecord(10, 4, Kind.DISCARD, Shown.NOTHING);
-    IndexRecord two = new IndexRecord(13, 1, Kind.DISCARD, Shown.NOTHING);
+    IndexRecord one = new IndexRecord(10, 4, Kind.DISCARD, PayloadSlice.NONE);
+    IndexRecord two = new IndexRecord(13, 1, Kind.DISCARD, PayloadSlice.NONE);
     assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(one, two))))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageEndingWith(
@@ -135,8 +135,8 @@ class HostileWdiffIT {
 
   @Test
   void aPayloadThatExtendsIntoTheIndexIsRefused() {
-    Shown shown = new Shown(Compression.Type.ZSTD, 32, 40, 0, 1, 0);
-    IndexRecord record = new IndexRecord(10, 1, Kind.NORMAL, shown);
+    PayloadSlice payloadSlice = new PayloadSlice(Compression.Type.ZSTD, 32, 40, 0, 1, 0);
+    IndexRecord record = new IndexRecord(10, 1, Kind.NORMAL, payloadSlice);
     assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(record))))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageEndingWith(
@@ -148,7 +148,7 @@ class HostileWdiffIT {
     ByteBuffer file = ByteBuffer.allocate(32 + 48 * records.length + 24);
     new DiffHeader(DiffHeader.Format.INDEXED, Wdiffs.UUID).write(file);
     for (IndexRecord record : records) record.write(file);
-    new IndexSuper(32, records.length, records.length).write(file);
+    new IndexFooter(32, records.length, records.length).write(file);
     return file.array();
   }
 

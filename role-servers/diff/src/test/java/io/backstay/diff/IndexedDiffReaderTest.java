@@ -7,8 +7,8 @@ import com.github.luben.zstd.Zstd;
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffRecord;
+import io.backstay.wdiff.IndexFooter;
 import io.backstay.wdiff.IndexRecord;
-import io.backstay.wdiff.IndexSuper;
 import io.backstay.wdiff.MalformedDiffException;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.WalbChecksum;
@@ -25,14 +25,14 @@ class IndexedDiffReaderTest {
   private static byte[] alternating(int records) {
     ByteBuffer file = ByteBuffer.allocate(1 << 20).order(ByteOrder.LITTLE_ENDIAN);
     new DiffHeader(DiffHeader.Format.INDEXED, new SessionUuid(1, 2)).write(file);
-    IndexRecord.Shown[] shown = new IndexRecord.Shown[2];
+    IndexRecord.PayloadSlice[] shown = new IndexRecord.PayloadSlice[2];
     for (int i = 0; i < shown.length; i++) {
       byte[] raw = new byte[PAYLOAD_BYTES];
       Arrays.fill(raw, (byte) (i + 1));
       byte[] packed = Zstd.compress(raw, 3);
       ByteBuffer checked = ByteBuffer.wrap(packed).order(ByteOrder.LITTLE_ENDIAN);
       shown[i] =
-          new IndexRecord.Shown(
+          new IndexRecord.PayloadSlice(
               Compression.Type.ZSTD,
               file.position(),
               packed.length,
@@ -45,15 +45,15 @@ class IndexedDiffReaderTest {
     long index = file.position();
     for (int i = 0; i < records; i++)
       new IndexRecord(i * 8L, 8, DiffRecord.Kind.NORMAL, shown[i % 2]).write(file);
-    new IndexSuper(index, records, records).write(file);
+    new IndexFooter(index, records, records).write(file);
     return Arrays.copyOf(file.array(), file.position());
   }
 
   private static void readAll(byte[] file) throws IOException {
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file));
-        Codecs codecs = new Codecs()) {
+        CodecSet codecs = new CodecSet()) {
       for (int i = 0; reader.next().isPresent(); i++)
-        assertThat(reader.raw(codecs).get(0)).isEqualTo((byte) (1 + i % 2));
+        assertThat(reader.rawData(codecs).get(0)).isEqualTo((byte) (1 + i % 2));
     }
   }
 

@@ -49,13 +49,13 @@ class IndexedDiffWriterTest {
     byte[] file =
         Wdiffs.writtenIndexed(Compression.DEFAULT, out -> out.add(201, 3, Kind.NORMAL, data));
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file));
-        Codecs codecs = new Codecs()) {
-      Stretch first = reader.next().orElseThrow();
+        CodecSet codecs = new CodecSet()) {
+      DiffExtent first = reader.next().orElseThrow();
       assertThat(first.sectors()).isOne();
-      assertThat(reader.raw(codecs).get(0)).isEqualTo((byte) 1);
-      Stretch second = reader.next().orElseThrow();
+      assertThat(reader.rawData(codecs).get(0)).isEqualTo((byte) 1);
+      DiffExtent second = reader.next().orElseThrow();
       assertThat(second.fromSector()).isOne();
-      assertThat(reader.raw(codecs).get(512)).isEqualTo((byte) 3);
+      assertThat(reader.rawData(codecs).get(512)).isEqualTo((byte) 3);
       assertThat(second.record().checksum()).isEqualTo(first.record().checksum());
       assertThat(reader.next()).isEmpty();
       assertThat(reader.index().ios()).isOne();
@@ -80,7 +80,7 @@ class IndexedDiffWriterTest {
             Compression.NONE, out -> out.add(sector, sectors, kind, ByteBuffer.allocateDirect(0)));
     List<String> pieces = new ArrayList<>();
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file))) {
-      for (Optional<Stretch> next = reader.next(); next.isPresent(); next = reader.next())
+      for (Optional<DiffExtent> next = reader.next(); next.isPresent(); next = reader.next())
         pieces.add(next.get().offsetSectors() + "/" + next.get().sectors());
     }
     return pieces;

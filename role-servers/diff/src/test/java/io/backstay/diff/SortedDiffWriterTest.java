@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
-import io.backstay.wdiff.DiffPack.Reading;
+import io.backstay.wdiff.DiffPack.ReadResult;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wire.Payload;
@@ -55,7 +55,7 @@ class SortedDiffWriterTest {
       writer.finish();
       List<Long> first = new ArrayList<>();
       for (DiffPack pack : packs(out)) first.add(pack.records().getFirst().offsetSectors());
-      ByteBuffer found = littleEndian(writer.packs().toArray());
+      ByteBuffer found = littleEndian(writer.packAddresses().toArray());
       assertThat(first).hasSize(4);
       assertThat(found.remaining()).isEqualTo(8 * first.size());
       for (long sector : first) assertThat(found.getLong()).isEqualTo(sector);
@@ -162,7 +162,7 @@ class SortedDiffWriterTest {
               DiffOutput.to(Channels.newChannel(out)),
               Wdiffs.UUID,
               Compression.DEFAULT,
-              Time.system(),
+              Env.system(),
               memory(packs))) {
         new Mixture(seed).writeTo(writer);
         writer.finish();
@@ -187,7 +187,7 @@ class SortedDiffWriterTest {
         ByteBuffer data = reused.slice(0, content.length).put(0, content);
         switch (random.nextInt(4)) {
           case 0 -> out.add(sector, sectors, Kind.DISCARD, NO_DATA);
-          case 1 -> out.addLasting(sector, sectors, Kind.NORMAL, ByteBuffer.wrap(content));
+          case 1 -> out.addNoCopy(sector, sectors, Kind.NORMAL, ByteBuffer.wrap(content));
           case 2 ->
               out.addStored(
                   new DiffRecord(
@@ -212,7 +212,7 @@ class SortedDiffWriterTest {
             () -> {
               try (SortedDiffWriter writer =
                   new SortedDiffWriter(
-                      new FullDisk(), Wdiffs.UUID, Compression.DEFAULT, Time.system(), memory(2))) {
+                      new FullDisk(), Wdiffs.UUID, Compression.DEFAULT, Env.system(), memory(2))) {
                 new Mixture(1).writeTo(writer);
                 writer.finish();
               }
@@ -256,11 +256,11 @@ class SortedDiffWriterTest {
   private static List<DiffPack> packs(ByteArrayOutputStream out) {
     ByteBuffer file = ByteBuffer.wrap(out.toByteArray()).position(DiffHeader.SIZE_BYTES);
     List<DiffPack> packs = new ArrayList<>();
-    while (DiffPack.read(file) instanceof Reading.Pack(DiffPack pack)) {
+    while (DiffPack.read(file) instanceof ReadResult.Pack(DiffPack pack)) {
       packs.add(pack);
       file.position(file.position() + DiffPack.HEADER_BYTES + pack.bodyBytes());
     }
-    assertThat(DiffPack.read(file)).isInstanceOf(Reading.End.class);
+    assertThat(DiffPack.read(file)).isInstanceOf(ReadResult.End.class);
     return packs;
   }
 

@@ -40,7 +40,7 @@ class UnfinishedWdiffTest {
         next.finish();
         left.sync();
         assertThat(next.fileBytes()).isEqualTo(alone.fileBytes()).isEqualTo(left.sizeBytes());
-        assertThat(next.packs()).isEqualTo(alone.packs());
+        assertThat(next.packAddresses()).isEqualTo(alone.packAddresses());
         assertThat(next.checksums()).isEqualTo(alone.checksums());
       }
     }
@@ -51,7 +51,7 @@ class UnfinishedWdiffTest {
   void damageIsDetected() throws IOException {
     long bytes = interrupted(500);
     try (BlockDevice device = directory.openDevice("cut")) {
-      device.write(8192, BufferPool.aligned(4096));
+      device.write(8192, BufferPool.allocateAligned(4096));
     }
     try (DiffDraft left = draft("cut", bytes)) {
       assertThatThrownBy(() -> SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT))
@@ -64,19 +64,19 @@ class UnfinishedWdiffTest {
     try (DiffDraft draft = draft("cut", 0);
         SortedDiffWriter writer = begin(draft)) {
       writeFirst(writer, first);
-      draft.settle();
+      draft.writeBuffered();
       draft.flush();
       directory.sync();
       long bytes = writer.fileBytes();
       write(writer, first, first + 200);
       writer.flush();
-      draft.settle();
+      draft.writeBuffered();
       return bytes;
     }
   }
 
   private DiffDraft draft(String name, long bytes) throws IOException {
-    return DiffDraft.lasting(directory, name, bytes, BufferPool.aligned(16384));
+    return DiffDraft.openResumable(directory, name, bytes, BufferPool.allocateAligned(16384));
   }
 
   private static SortedDiffWriter begin(DiffDraft draft) throws IOException {

@@ -12,7 +12,7 @@ public class WdiffFuzzTest {
   public static void fuzzerTestOneInput(byte[] input) throws IOException {
 
     for (boolean isIndexed : List.of(false, true))
-      try (DiffMerge diff = isIndexed ? Wdiffs.indexed(input) : Wdiffs.merge(input)) {
+      try (MergingDiffReader diff = isIndexed ? Wdiffs.indexed(input) : Wdiffs.merge(input)) {
         Wdiffs.image(65536, 0, diff);
       } catch (MalformedDiffException e) {
         // The file is refused.

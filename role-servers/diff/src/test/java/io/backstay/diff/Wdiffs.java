@@ -46,26 +46,26 @@ final class Wdiffs {
     return new SortedDiffReader(input(wdiff));
   }
 
-  static DiffMerge merge(byte[]... oldestFirst) throws IOException {
+  static MergingDiffReader merge(byte[]... oldestFirst) throws IOException {
     List<SortedDiffReader> readers = new ArrayList<>();
     for (byte[] wdiff : oldestFirst) readers.add(sorted(wdiff));
-    return new DiffMerge(readers);
+    return new MergingDiffReader(readers);
   }
 
   /** Applies the diffs to an image of this size that is filled with one value. */
-  static byte[] image(int bytes, int fill, DiffMerge diffs) throws IOException {
+  static byte[] image(int bytes, int fill, MergingDiffReader diffs) throws IOException {
     byte[] image = new byte[bytes];
     Arrays.fill(image, (byte) fill);
     apply(diffs, image);
     return image;
   }
 
-  static void apply(DiffMerge diffs, byte[] image) throws IOException {
+  static void apply(MergingDiffReader diffs, byte[] image) throws IOException {
     while (diffs.next()) {
       int from = (int) Math.min(512 * diffs.offsetSectors(), image.length);
       int length = (int) Math.min(512L * diffs.sectors(), image.length - from);
       switch (diffs.kind()) {
-        case NORMAL -> diffs.raw().get(0, image, from, length);
+        case NORMAL -> diffs.rawData().get(0, image, from, length);
         case ALLZERO, DISCARD -> Arrays.fill(image, from, from + length, (byte) 0);
       }
     }
@@ -99,8 +99,9 @@ final class Wdiffs {
     return out.toByteArray();
   }
 
-  static DiffMerge indexed(byte[] wdiff) throws IOException {
-    return new DiffMerge(List.of(new IndexedDiffReader("a wdiff", new MemoryFileChannel(wdiff))));
+  static MergingDiffReader indexed(byte[] wdiff) throws IOException {
+    return new MergingDiffReader(
+        List.of(new IndexedDiffReader("a wdiff", new MemoryFileChannel(wdiff))));
   }
 
   /** The content of a sorted wdiff. */

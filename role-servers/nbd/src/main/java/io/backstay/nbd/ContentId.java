@@ -39,7 +39,7 @@ public record ContentId(String value, Optional<String> lastChange) {
   }
 
   /** The error message for an export name with a stale or missing content id; empty if valid. */
-  Optional<String> refusal(String volume, String requested) {
+  Optional<String> validateExportName(String volume, String requested) {
     boolean omitsId = requested.indexOf(SEPARATOR) < 0;
     if (requested.equals(exportName(volume)) || omitsId && lastChange.isEmpty())
       return Optional.empty();

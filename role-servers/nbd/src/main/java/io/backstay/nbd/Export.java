@@ -11,7 +11,7 @@ import java.util.Optional;
  * properties (name, size and so on). No method blocks.
  *
  * <p>If a request can be answered immediately, the method returns {@link #DONE} or an NBD errno.
- * Otherwise, it returns {@link #LATER} and calls {@code answer} exactly once, from any thread.
+ * Otherwise, it returns {@link #DEFERRED} and calls {@code answer} exactly once, from any thread.
  * Until then, the buffers belong to the export.
  */
 public interface Export {
@@ -19,18 +19,18 @@ public interface Export {
   int DONE = 0;
 
   /** The request completes later. */
-  int LATER = -1;
+  int DEFERRED = -1;
 
   /** Receives a deferred reply. Called once, from any thread. */
-  interface Answer {
+  interface Callback {
     /**
      * @param error 0 or an NBD errno
      */
-    void done(int error);
+    void complete(int error);
   }
 
   /** Receives the extents of a range, in order and without gaps, from one thread at a time. */
-  interface Extents {
+  interface ExtentConsumer {
     /**
      * @param zero whether the extent reads as zeroes
      * @param hole whether the extent is unallocated
@@ -44,7 +44,7 @@ public interface Export {
    * Distinguishes the volume from others with the same name. Client certificates contain this value
    * (rule U8). Empty if the export is not a volume; only operators may use such an export.
    */
-  default Optional<Long> born() {
+  default Optional<Long> createdVersion() {
     return Optional.empty();
   }
 
@@ -54,26 +54,27 @@ public interface Export {
   /** A multiple of {@link #blockBytesMin()}. It may grow while clients are connected (rule L9). */
   long sizeBytes();
 
-  boolean readOnly();
+  boolean isReadOnly();
 
   /** A power of two: 512 for volumes, 1 if the size is not a multiple of 512. */
   int blockBytesMin();
 
   /** Fills the direct buffer from its position to its limit. */
-  int read(long offset, ByteBuffer into, Answer answer);
+  int read(long offset, ByteBuffer into, Callback callback);
 
   /**
    * Writes the remaining bytes of the buffers, in order. On completion, all later reads return the
    * data, and it survives a process crash (rule L1). With {@code durable}, it also survives a power
    * loss.
    */
-  int write(long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer);
+  int write(
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback);
 
   /** Makes all previously completed requests durable, on all connections. */
-  int flush(Answer answer);
+  int flush(Callback callback);
 
   /** From now on, the range reads as zeroes. Its space may be freed (rule L7). */
-  int trim(long offset, long lengthBytes, boolean durable, Answer answer);
+  int trim(long offset, long lengthBytes, boolean durable, Callback callback);
 
   /**
    * From now on the range reads as zeroes.
@@ -82,23 +83,23 @@ public interface Export {
    * @param onlyIfFast NBD_CMD_FLAG_FAST_ZERO: return ENOTSUP if this is not faster than a normal
    *     write
    */
-  int zeroes(
+  int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer);
+      Callback callback);
 
   /**
    * Called once per batch, after all received requests have been passed to the export, so that the
    * export can wake its other threads once per batch rather than per request.
    */
-  default void caughtUp() {}
+  default void onBatchEnd() {}
 
   /**
    * Adds the range's known extents, then replies. The extents may cover only the start of the
    * range. If none is added, the range is reported as one data extent.
    */
-  int extents(long offset, long lengthBytes, Extents into, Answer answer);
+  int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback);
 }

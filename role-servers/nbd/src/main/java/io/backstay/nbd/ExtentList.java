@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 
 /** One reply's extents, clipped to the requested range. Merges neighbours of the same kind. */
-final class ExtentList implements Export.Extents {
+final class ExtentList implements Export.ExtentConsumer {
   /** Extents beyond this limit are omitted; the client requests them separately. */
   private static final int EXTENTS_MAX = 4096;
 
@@ -24,7 +24,7 @@ final class ExtentList implements Export.Extents {
     this.extentsMax = extentsMax;
   }
 
-  static ExtentList of(Request request) {
+  static ExtentList of(NbdRequest request) {
     boolean one = (request.flags & NbdProtocol.FLAG_REQ_ONE) != 0;
     return new ExtentList(request.lengthBytes, one ? 1 : EXTENTS_MAX);
   }
@@ -56,7 +56,7 @@ final class ExtentList implements Export.Extents {
   }
 
   /** If nothing is known about the range, it counts as data. */
-  void end() {
+  void finish() {
     if (count == 0) add(bytesLeft, false, false);
   }
 

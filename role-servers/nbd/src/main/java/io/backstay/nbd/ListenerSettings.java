@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.net.TlsContexts;
+import io.backstay.net.TlsHandlerFactory;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -13,8 +13,8 @@ import java.util.function.Predicate;
  */
 record ListenerSettings(
     String address,
-    Exports exports,
-    Predicate<String> shown,
+    NbdExportRegistry exports,
+    Predicate<String> visible,
     Optional<Tls> tls,
     boolean tlsRequired) {
   /**
@@ -22,7 +22,7 @@ record ListenerSettings(
    *
    * @param operators tests whether a key belongs to a current operator (rule N4)
    */
-  record Tls(TlsContexts contexts, String group, Predicate<String> operators) {}
+  record Tls(TlsHandlerFactory contexts, String group, Predicate<String> operators) {}
 
   ListenerSettings {
     if (tlsRequired && tls.isEmpty()) {
@@ -30,25 +30,25 @@ record ListenerSettings(
     }
   }
 
-  boolean refusesPlain(Client client) {
-    return tlsRequired && client.subject().isEmpty();
+  boolean rejectsPlaintext(NbdPeer nbdPeer) {
+    return tlsRequired && nbdPeer.subject().isEmpty();
   }
 
   /** The exports that this client may use (rule K5). All others appear not to exist. */
-  Predicate<Export> shownTo(Client client) {
+  Predicate<Export> visibleTo(NbdPeer nbdPeer) {
     return export ->
-        shown.test(export.name())
-            && client
+        visible.test(export.name())
+            && nbdPeer
                 .subject()
-                .map(subject -> subject.mayUse(export.name(), export.born()))
+                .map(subject -> subject.canUseVolume(export.name(), export.createdVersion()))
                 .orElse(true);
   }
 
   /** Whether the export exists but is hidden from this client. */
-  boolean hides(Client client, String export) {
+  boolean isHiddenFrom(NbdPeer nbdPeer, String export) {
     return exports
-        .find(export, found -> shown.test(found.name()))
-        .filter(found -> !shownTo(client).test(found.export()))
+        .find(export, found -> visible.test(found.name()))
+        .filter(found -> !visibleTo(nbdPeer).test(found.export()))
         .isPresent();
   }
 }

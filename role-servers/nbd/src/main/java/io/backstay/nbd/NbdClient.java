@@ -75,7 +75,7 @@ public final class NbdClient implements AutoCloseable {
   private static NbdClient negotiate(NbdSocket socket, String export, String context)
       throws IOException {
     handshake(socket);
-    socket.send(NbdSocket.option(NbdProtocol.OPT_SET_META_CONTEXT, query(export, context)));
+    socket.send(NbdSocket.encodeOption(NbdProtocol.OPT_SET_META_CONTEXT, query(export, context)));
     int answer = reply(socket);
     boolean hasContext = answer == NbdProtocol.REP_META_CONTEXT;
     if (hasContext) answer = reply(socket);
@@ -85,8 +85,8 @@ public final class NbdClient implements AutoCloseable {
   }
 
   private static void handshake(NbdSocket socket) throws IOException {
-    socket.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
-    socket.send(NbdSocket.option(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]));
+    socket.exchangeGreeting(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
+    socket.send(NbdSocket.encodeOption(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]));
     if (reply(socket) != NbdProtocol.REP_ACK) throw new IOException("no structured replies");
   }
 
@@ -134,7 +134,7 @@ public final class NbdClient implements AutoCloseable {
 
   private void read(long offset, ByteBuffer into, int length) throws IOException {
     int start = into.position();
-    request(NbdProtocol.READ, 0, offset, length);
+    sendRequest(NbdProtocol.READ, 0, offset, length);
     for (boolean more = true; more; ) {
       Chunk chunk = chunk();
       more = !chunk.isLast();
@@ -153,7 +153,7 @@ public final class NbdClient implements AutoCloseable {
 
   /** The extent that starts at {@code offset}, or its first part. */
   Extent extent(long offset, long lengthBytes) throws IOException {
-    request(NbdProtocol.BLOCK_STATUS, NbdProtocol.FLAG_REQ_ONE, offset, lengthBytes);
+    sendRequest(NbdProtocol.BLOCK_STATUS, NbdProtocol.FLAG_REQ_ONE, offset, lengthBytes);
     return receiveExtents(offset).getFirst();
   }
 
@@ -164,7 +164,7 @@ public final class NbdClient implements AutoCloseable {
    */
   List<Extent> extents(long offset, int granularityBytes) throws IOException {
     long lengthMax = (long) granularityBytes * (REPLY_BYTES_MAX / EXTENT_BYTES);
-    request(NbdProtocol.BLOCK_STATUS, 0, offset, Math.min(sizeBytes - offset, lengthMax));
+    sendRequest(NbdProtocol.BLOCK_STATUS, 0, offset, Math.min(sizeBytes - offset, lengthMax));
     return receiveExtents(offset);
   }
 
@@ -222,7 +222,7 @@ public final class NbdClient implements AutoCloseable {
     }
   }
 
-  private void request(int command, int flags, long offset, long length) throws IOException {
+  private void sendRequest(int command, int flags, long offset, long length) throws IOException {
     socket.send(
         NbdSocket.putRequest(
             ByteBuffer.allocate(NbdProtocol.REQUEST_BYTES),

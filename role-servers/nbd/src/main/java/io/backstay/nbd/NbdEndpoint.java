@@ -14,7 +14,7 @@ public interface NbdEndpoint {
   /** Connects and runs the handshake. If that fails, the socket is closed. */
   <T> T connect(Handshake<T> handshake) throws IOException;
 
-  static NbdEndpoint at(SocketAddress address) {
+  static NbdEndpoint of(SocketAddress address) {
     return new NbdEndpoint() {
       @Override
       public <T> T connect(Handshake<T> handshake) throws IOException {

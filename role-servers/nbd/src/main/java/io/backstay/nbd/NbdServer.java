@@ -1,12 +1,12 @@
 package io.backstay.nbd;
 
-import io.backstay.net.Credentials;
 import io.backstay.net.DisconnectReason;
 import io.backstay.net.HostPort;
-import io.backstay.net.Newcomers;
-import io.backstay.net.TlsContexts;
+import io.backstay.net.PendingConnections;
+import io.backstay.net.TlsCredentials;
+import io.backstay.net.TlsHandlerFactory;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.netty.bootstrap.ServerBootstrap;
@@ -52,12 +52,12 @@ import org.slf4j.LoggerFactory;
  * Serves volumes to NBD clients on owner-only Unix sockets, and over TCP with TLS to clients that
  * have a group certificate. Exports and listeners can be added and removed at runtime.
  *
- * <p>Start with {@link Negotiation} (how a connection begins), {@link Transmission} (how requests
- * are answered) and {@link ServedExport} (several connections to one export).
+ * <p>Start with {@link NegotiationHandler} (how a connection begins), {@link TransmissionHandler}
+ * (how requests are answered) and {@link ServedExport} (several connections to one export).
  */
 public final class NbdServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NbdServer.class);
-  private static final Duration WATCH_EVERY = Duration.ofSeconds(1);
+  private static final Duration WATCH_INTERVAL = Duration.ofSeconds(1);
   private static final int BACKLOG = 128;
   private static final long SHUTDOWN_SECONDS_MAX = 5;
   private static final int PAGE_BYTES = 8192;
@@ -65,25 +65,25 @@ public final class NbdServer implements AutoCloseable {
   /** A chunk is {@code PAGE_BYTES << CHUNK_ORDER} = 8 MiB, enough for several large reads. */
   private static final int CHUNK_ORDER = 10;
 
-  private final Time time;
+  private final Env env;
   private final NbdLimits limits;
   private final MeterRegistry registry;
   private final Optional<ListenerSettings.Tls> tls;
-  private final Predicate<SocketAddress> near;
+  private final Predicate<SocketAddress> localAddresses;
   private final MultiThreadIoEventLoopGroup group;
   private final PooledByteBufAllocator allocator;
-  private final List<Loop> loops = new ArrayList<>();
+  private final List<EventLoopContext> loops = new ArrayList<>();
   private final AtomicInteger nextLoop = new AtomicInteger();
-  private final Exports exports = new Exports();
-  private final InFlight inFlight;
+  private final NbdExportRegistry exports = new NbdExportRegistry();
+  private final InFlightLimiter inFlight;
   private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
-  private final Newcomers<Negotiation> negotiations;
+  private final PendingConnections<NegotiationHandler> negotiations;
   private final Set<NbdListener> listeners = ConcurrentHashMap.newKeySet();
   private final PeriodicTask watcher;
 
   /** Without certificates, so only for Unix sockets and tests: any user can connect on loopback. */
-  public NbdServer(Time time, NbdLimits limits, MeterRegistry registry) {
-    this(time, limits, registry, Optional.empty());
+  public NbdServer(Env env, NbdLimits limits, MeterRegistry registry) {
+    this(env, limits, registry, Optional.empty());
   }
 
   /**
@@ -93,44 +93,45 @@ public final class NbdServer implements AutoCloseable {
    * @throws IOException naming the missing or invalid credentials file
    */
   public NbdServer(
-      Time time,
+      Env env,
       NbdLimits limits,
       MeterRegistry registry,
-      Credentials credentials,
+      TlsCredentials credentials,
       Predicate<String> operators)
       throws IOException {
     this(
-        time,
+        env,
         limits,
         registry,
         Optional.of(
             new ListenerSettings.Tls(
-                new TlsContexts(credentials), credentials.group(), operators)));
+                new TlsHandlerFactory(credentials), credentials.group(), operators)));
   }
 
   private NbdServer(
-      Time time, NbdLimits limits, MeterRegistry registry, Optional<ListenerSettings.Tls> tls) {
-    this(time, limits, registry, tls, NbdServer::isNear);
+      Env env, NbdLimits limits, MeterRegistry registry, Optional<ListenerSettings.Tls> tls) {
+    this(env, limits, registry, tls, NbdServer::isLocal);
   }
 
   /**
-   * @param near whether a client's address is on this host
+   * @param localAddresses whether a client's address is on this host
    */
   NbdServer(
-      Time time,
+      Env env,
       NbdLimits limits,
       MeterRegistry registry,
       Optional<ListenerSettings.Tls> tls,
-      Predicate<SocketAddress> near) {
+      Predicate<SocketAddress> localAddresses) {
     Epoll.ensureAvailability();
-    this.near = near;
-    this.time = time;
+    this.localAddresses = localAddresses;
+    this.env = env;
     this.limits = limits;
     this.registry = registry;
     this.tls = tls;
-    this.negotiations = new Newcomers<>(limits.connections(), Negotiation::makeRoom, LOG, time);
-    this.inFlight = new InFlight(limits.totalBytes());
-    Gauge.builder("backstay.nbd.in.flight", inFlight, InFlight::bytes)
+    this.negotiations =
+        new PendingConnections<>(limits.connections(), NegotiationHandler::evict, LOG, env);
+    this.inFlight = new InFlightLimiter(limits.totalBytes());
+    Gauge.builder("backstay.nbd.in.flight", inFlight, InFlightLimiter::bytes)
         .description("total size of the requests that are waiting for a response")
         .baseUnit("bytes")
         .register(registry);
@@ -141,23 +142,25 @@ public final class NbdServer implements AutoCloseable {
             limits.loops(), new DefaultThreadFactory("nbd", true), EpollIoHandler.newFactory());
     for (EventExecutor events : group) {
       loops.add(
-          new Loop((EventLoop) events, new ReadMemory(allocator), new ReplyMemory(allocator)));
+          new EventLoopContext(
+              (EventLoop) events, new ReadBuffers(allocator), new ReplyBuffers(allocator)));
     }
     this.watcher =
-        new PeriodicTask(time, "check the NBD clients", WATCH_EVERY, this::watch).start();
+        new PeriodicTask(env, "check the NBD clients", WATCH_INTERVAL, this::checkConnections)
+            .start();
   }
 
   // ---- exports
 
   /** Starts serving the export under its name. */
-  public void add(Export export, WriteCache writeCache) {
+  public void add(Export export, WriteCacheMode writeCache) {
     add(export, Optional.empty(), writeCache);
   }
 
   /** With a content id, clients that ask for other content are refused. */
-  void add(Export export, Optional<ContentId> contentId, WriteCache writeCache) {
+  void add(Export export, Optional<ContentId> contentId, WriteCacheMode writeCache) {
     int loop = Math.floorMod(nextLoop.getAndIncrement(), loops.size());
-    ExportMeters meters = new ExportMeters(export.name(), registry, time);
+    ExportMetrics meters = new ExportMetrics(export.name(), registry, env);
     exports.add(new ServedExport(export, contentId, writeCache, loops.get(loop), meters));
   }
 
@@ -176,8 +179,8 @@ public final class NbdServer implements AutoCloseable {
   public List<String> clients(String export) {
     return find(export).stream()
         .flatMap(served -> served.clients().stream())
-        .filter(client -> !client.equals(Client.ATTACHED_DEVICE))
-        .map(Client::name)
+        .filter(nbdPeer -> !nbdPeer.equals(NbdPeer.ATTACHED_DEVICE))
+        .map(NbdPeer::name)
         .toList();
   }
 
@@ -193,25 +196,24 @@ public final class NbdServer implements AutoCloseable {
    * @throws BindException if another server uses the path, or if the path is not a socket
    */
   public NbdListener listenUnix(Path path, String export) throws IOException {
-    return listenUnix(path, export::equals, socket -> client(socket, path.toString()));
+    return listenUnix(path, export::equals, socket -> identifyPeer(socket, path.toString()));
   }
 
   /** Listens on a Unix socket on which attached devices can open all exports. */
   NbdListener listenForDevices(Path path) throws IOException {
-    return listenUnix(path, _ -> true, _ -> Client.ATTACHED_DEVICE);
+    return listenUnix(path, _ -> true, _ -> NbdPeer.ATTACHED_DEVICE);
   }
 
   private NbdListener listenUnix(
-      Path path, Predicate<String> shown, Function<Channel, Client> identify) throws IOException {
-    ListenerSettings entrance = new ListenerSettings(path.toString(), exports, shown, tls, false);
+      Path path, Predicate<String> visible, Function<Channel, NbdPeer> identify)
+      throws IOException {
+    ListenerSettings settings = new ListenerSettings(path.toString(), exports, visible, tls, false);
     ServerBootstrap server =
-        server(entrance, identify).channel(EpollServerDomainSocketChannel.class);
+        bootstrap(settings, identify).channel(EpollServerDomainSocketChannel.class);
     List<Channel> bound = new ArrayList<>(1);
     UnixSocketFile file =
         UnixSocketFile.create(
-            path,
-            time,
-            at -> bound.add(bound(server, new DomainSocketAddress(at.toString()), path)));
+            path, env, at -> bound.add(bind(server, new DomainSocketAddress(at.toString()), path)));
     String socket = encoded(file.path().toString());
     return listener(
         file.path().toString(),
@@ -226,7 +228,7 @@ public final class NbdServer implements AutoCloseable {
     try {
       file.delete();
     } catch (IOException e) {
-      LOG.warn("could not delete the socket {}: {}", file.path(), DisconnectReason.of(e));
+      LOG.warn("could not delete the socket {}: {}", file.path(), DisconnectReason.describe(e));
     }
   }
 
@@ -235,9 +237,9 @@ public final class NbdServer implements AutoCloseable {
    * connect there (rule U7).
    *
    * @param address {@code host:port}; port 0 means any free port
-   * @param shown the exports that clients of this address can see
+   * @param visible the exports that clients of this address can see
    */
-  public NbdListener listenTcp(String address, Predicate<String> shown) throws IOException {
+  public NbdListener listenTcp(String address, Predicate<String> visible) throws IOException {
     HostPort wanted = HostPort.parse(address);
     InetSocketAddress at = new InetSocketAddress(wanted.host(), wanted.port());
     if (at.isUnresolved()) {
@@ -249,13 +251,13 @@ public final class NbdServer implements AutoCloseable {
               .formatted(address));
     }
     ServerBootstrap server =
-        server(
-                new ListenerSettings(address, exports, shown, tls, tls.isPresent()),
-                socket -> client(socket, address))
+        bootstrap(
+                new ListenerSettings(address, exports, visible, tls, tls.isPresent()),
+                socket -> identifyPeer(socket, address))
             .channel(EpollServerSocketChannel.class)
             .option(ChannelOption.SO_REUSEADDR, true)
             .childOption(ChannelOption.TCP_NODELAY, true);
-    Channel bound = bound(server, at, address);
+    Channel bound = bind(server, at, address);
     String local = HostPort.of((InetSocketAddress) bound.localAddress()).toString();
     String start = (tls.isEmpty() ? "nbd://" : "nbds://") + local + "/";
     return listener(local, name -> start + encoded(name), () -> unbind(bound));
@@ -271,7 +273,8 @@ public final class NbdServer implements AutoCloseable {
     return listener;
   }
 
-  private ServerBootstrap server(ListenerSettings entrance, Function<Channel, Client> identify) {
+  private ServerBootstrap bootstrap(
+      ListenerSettings settings, Function<Channel, NbdPeer> identify) {
     return new ServerBootstrap()
         .group(group)
         .option(ChannelOption.SO_BACKLOG, BACKLOG)
@@ -279,10 +282,10 @@ public final class NbdServer implements AutoCloseable {
         .childOption(
             ChannelOption.WRITE_BUFFER_WATER_MARK,
             new WriteBufferWaterMark(limits.unsentBytes() / 2, limits.unsentBytes()))
-        .childHandler(new Accepted(entrance, identify));
+        .childHandler(new ConnectionInitializer(settings, identify));
   }
 
-  private Channel bound(ServerBootstrap server, SocketAddress at, Object shown)
+  private Channel bind(ServerBootstrap server, SocketAddress at, Object visible)
       throws BindException {
     ChannelFuture binding = server.bind(at).awaitUninterruptibly();
     if (binding.isSuccess()) {
@@ -291,7 +294,7 @@ public final class NbdServer implements AutoCloseable {
     }
     BindException failure =
         new BindException(
-            "cannot serve NBD at " + shown + ": " + DisconnectReason.of(binding.cause()));
+            "cannot serve NBD at " + visible + ": " + DisconnectReason.describe(binding.cause()));
     failure.initCause(binding.cause());
     throw failure;
   }
@@ -301,40 +304,40 @@ public final class NbdServer implements AutoCloseable {
     sockets.remove(bound);
   }
 
-  private final class Accepted extends ChannelInitializer<Channel> {
-    private final ListenerSettings entrance;
-    private final Function<Channel, Client> identify;
+  private final class ConnectionInitializer extends ChannelInitializer<Channel> {
+    private final ListenerSettings settings;
+    private final Function<Channel, NbdPeer> identify;
 
-    Accepted(ListenerSettings entrance, Function<Channel, Client> identify) {
+    ConnectionInitializer(ListenerSettings settings, Function<Channel, NbdPeer> identify) {
       this.identify = identify;
-      this.entrance = entrance;
+      this.settings = settings;
     }
 
     @Override
     protected void initChannel(Channel socket) {
-      Client client = identify.apply(socket);
+      NbdPeer nbdPeer = identify.apply(socket);
       sockets.add(socket);
       socket.closeFuture().addListener(gone -> sockets.remove(socket));
-      SocketReads reads = new SocketReads();
+      ReadBufferAllocator reads = new ReadBufferAllocator();
       socket.config().setRecvByteBufAllocator(reads);
-      Negotiation negotiation =
-          new Negotiation(entrance, client, limits, inFlight, reads, negotiations, time);
+      NegotiationHandler negotiation =
+          new NegotiationHandler(settings, nbdPeer, limits, inFlight, reads, negotiations, env);
       socket.pipeline().addLast("negotiation", negotiation);
       negotiations.add(negotiation);
     }
   }
 
-  private Client client(Channel socket, String address) {
+  private NbdPeer identifyPeer(Channel socket, String address) {
     SocketAddress remote = socket.remoteAddress();
     String name =
         remote instanceof InetSocketAddress
-            ? HostPort.text(remote)
-            : program(socket).orElse("a client at " + address);
-    return new Client(name, near.test(remote), Optional.empty());
+            ? HostPort.format(remote)
+            : programName(socket).orElse("a client at " + address);
+    return new NbdPeer(name, localAddresses.test(remote), Optional.empty());
   }
 
   /** The client's name and pid, such as "nbdfuse (pid 4711)", to show what is using a volume. */
-  private static Optional<String> program(Channel socket) {
+  private static Optional<String> programName(Channel socket) {
     if (!(socket instanceof EpollDomainSocketChannel local)) return Optional.empty();
     try {
       long pid = local.peerCredentials().pid();
@@ -346,7 +349,7 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  private static boolean isNear(SocketAddress remote) {
+  private static boolean isLocal(SocketAddress remote) {
     return !(remote instanceof InetSocketAddress internet)
         || internet.getAddress().isLoopbackAddress();
   }
@@ -363,15 +366,16 @@ public final class NbdServer implements AutoCloseable {
 
   // ---- timeouts
 
-  private void watch() {
-    negotiations.all().forEach(Negotiation::watch);
+  private void checkConnections() {
+    negotiations.all().forEach(NegotiationHandler::checkTimeout);
     sockets.forEach(this::closeIfRemoved);
-    for (ServedExport served : exports.all()) served.loop().events().execute(served::watch);
+    for (ServedExport served : exports.all())
+      served.loop().eventLoop().execute(served::checkStalled);
   }
 
   /** Disconnects an operator who was removed but still has a valid certificate (rule N4). */
   private void closeIfRemoved(Channel socket) {
-    String key = socket.attr(Negotiation.OPERATOR_KEY).get();
+    String key = socket.attr(NegotiationHandler.OPERATOR_KEY).get();
     if (key == null || tls.orElseThrow().operators().test(key)) return;
     LOG.warn("the operator at {} was removed from the group", socket.remoteAddress());
     socket.close();
@@ -386,9 +390,9 @@ public final class NbdServer implements AutoCloseable {
     for (NbdListener listener : listeners) listener.close();
     for (ServedExport served : exports.all()) remove(served.export().name());
     for (Channel socket : sockets) socket.close().awaitUninterruptibly();
-    for (Loop loop : loops) {
-      loop.events().submit(loop.reads()::close).awaitUninterruptibly();
-      loop.events().submit(loop.replies()::close).awaitUninterruptibly();
+    for (EventLoopContext loop : loops) {
+      loop.eventLoop().submit(loop.reads()::close).awaitUninterruptibly();
+      loop.eventLoop().submit(loop.replies()::close).awaitUninterruptibly();
     }
     group.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
     tls.ifPresent(some -> some.contexts().close());

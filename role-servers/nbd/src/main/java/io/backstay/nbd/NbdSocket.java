@@ -22,7 +22,7 @@ final class NbdSocket implements AutoCloseable {
   }
 
   /** Receives the server's greeting and sends the client's flags. */
-  void greet(int flags) throws IOException {
+  void exchangeGreeting(int flags) throws IOException {
     ByteBuffer greeting = receive(GREETING_BYTES);
     if (greeting.getLong() != NbdProtocol.GREETING_MAGIC
         || greeting.getLong() != NbdProtocol.OPTION_MAGIC)
@@ -31,7 +31,7 @@ final class NbdSocket implements AutoCloseable {
   }
 
   /** Builds an option message. The caller must flip the returned buffer. */
-  static ByteBuffer option(int option, byte[] data) {
+  static ByteBuffer encodeOption(int option, byte[] data) {
     return ByteBuffer.allocate(NbdProtocol.OPTION_BYTES + data.length)
         .putLong(NbdProtocol.OPTION_MAGIC)
         .putInt(option)
@@ -71,7 +71,7 @@ final class NbdSocket implements AutoCloseable {
   }
 
   /** Waits until the server closes the connection. Returns false if it sends data instead. */
-  boolean isClosed() {
+  boolean awaitClosed() {
     try {
       return socket.read(ByteBuffer.allocate(1)) < 0;
     } catch (IOException reset) {

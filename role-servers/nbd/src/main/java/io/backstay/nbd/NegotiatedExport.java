@@ -15,14 +15,15 @@ public record NegotiatedExport(long sizeBytes, int flags) {
   public static NegotiatedExport negotiate(ByteChannel connection, String export)
       throws IOException {
     NbdSocket socket = new NbdSocket(connection);
-    socket.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
+    socket.exchangeGreeting(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
     return open(socket, export);
   }
 
   /** The last step of a handshake. The server closes the connection if it refuses the name. */
   static NegotiatedExport open(NbdSocket socket, String export) throws IOException {
     socket.send(
-        NbdSocket.option(NbdProtocol.OPT_EXPORT_NAME, export.getBytes(StandardCharsets.UTF_8)));
+        NbdSocket.encodeOption(
+            NbdProtocol.OPT_EXPORT_NAME, export.getBytes(StandardCharsets.UTF_8)));
     ByteBuffer reply = socket.receive(Long.BYTES + Short.BYTES);
     return new NegotiatedExport(reply.getLong(), Short.toUnsignedInt(reply.getShort()));
   }

@@ -27,104 +27,104 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class ServedExport {
   private final Export export;
   private final Optional<ContentId> contentId;
-  private final WriteCache writeCache;
-  private final Loop loop;
-  private final ExportMeters meters;
-  private final LateAnswers late;
+  private final WriteCacheMode writeCache;
+  private final EventLoopContext loop;
+  private final ExportMetrics meters;
+  private final CompletionQueue completions;
 
   /** Oldest first. */
-  private final List<Transmission> connections = new ArrayList<>();
+  private final List<TransmissionHandler> connections = new ArrayList<>();
 
   /**
    * The connected clients. Only the event loop may read {@link #connections}, so others use this.
    */
-  private volatile List<Client> clients = List.of();
+  private volatile List<NbdPeer> clients = List.of();
 
-  private final ArrayDeque<Newcomer> newcomers = new ArrayDeque<>();
+  private final ArrayDeque<PendingClient> pendingClients = new ArrayDeque<>();
   private final CompletableFuture<Void> closed = new CompletableFuture<>();
-  private final AtomicInteger places = new AtomicInteger();
-  private long keptRequests;
+  private final AtomicInteger slots = new AtomicInteger();
+  private long deferredRequests;
   private boolean closing;
 
-  interface Newcomer {
+  interface PendingClient {
     /** Returns false if the client has since disconnected. */
-    boolean stillThere();
+    boolean isConnected();
 
     /** Tells the client that it is admitted. */
-    Transmission letIn();
+    TransmissionHandler admit();
 
     /** Called after the connection has been added, to start reading its requests. */
-    void begin();
+    void startReading();
 
-    void refuse();
+    void reject();
   }
 
   ServedExport(
       Export export,
       Optional<ContentId> contentId,
-      WriteCache writeCache,
-      Loop loop,
-      ExportMeters meters) {
+      WriteCacheMode writeCache,
+      EventLoopContext loop,
+      ExportMetrics meters) {
     this.export = export;
     this.contentId = contentId;
     this.writeCache = writeCache;
     this.loop = loop;
     this.meters = meters;
-    this.late = new LateAnswers(loop.events(), meters);
+    this.completions = new CompletionQueue(loop.eventLoop(), meters);
   }
 
   /**
    * Reserves a slot for one more client, if available. The slot is released when the socket closes.
-   * Call this before {@link #enter}, from any thread.
+   * Call this before {@link #enqueueAdmission}, from any thread.
    */
-  boolean takePlace(Channel socket, int max) {
-    if (places.incrementAndGet() > max) {
-      places.decrementAndGet();
+  boolean tryReserveSlot(Channel socket, int max) {
+    if (slots.incrementAndGet() > max) {
+      slots.decrementAndGet();
       return false;
     }
-    socket.closeFuture().addListener(gone -> places.decrementAndGet());
+    socket.closeFuture().addListener(gone -> slots.decrementAndGet());
     return true;
   }
 
   /** Admits connections one at a time, so that each admission sees all earlier connections. */
-  void enter(Newcomer newcomer) {
-    newcomers.add(newcomer);
-    if (newcomers.size() == 1) next();
+  void enqueueAdmission(PendingClient pending) {
+    pendingClients.add(pending);
+    if (pendingClients.size() == 1) admitNext();
   }
 
-  private void next() {
-    Newcomer newcomer = newcomers.peek();
-    if (newcomer == null) return;
+  private void admitNext() {
+    PendingClient pending = pendingClients.peek();
+    if (pending == null) return;
     // Without writes, the order does not matter.
-    List<Transmission> older = export.readOnly() ? List.of() : List.copyOf(connections);
+    List<TransmissionHandler> older = export.isReadOnly() ? List.of() : List.copyOf(connections);
     AtomicInteger undone = new AtomicInteger(older.size() + 1);
     Runnable done =
         () -> {
-          if (undone.decrementAndGet() == 0) letIn(newcomer);
+          if (undone.decrementAndGet() == 0) admit(pending);
         };
-    for (Transmission connection : older) connection.intake().whenDone(done);
+    for (TransmissionHandler connection : older) connection.flowControl().whenDrained(done);
     done.run();
   }
 
-  private void letIn(Newcomer newcomer) {
-    newcomers.remove();
+  private void admit(PendingClient pending) {
+    pendingClients.remove();
     if (closing) {
-      newcomer.refuse();
-    } else if (newcomer.stillThere()) {
-      connections.add(newcomer.letIn());
-      connectionsChanged();
-      newcomer.begin();
+      pending.reject();
+    } else if (pending.isConnected()) {
+      connections.add(pending.admit());
+      onConnectionsChanged();
+      pending.startReading();
     }
-    next();
+    admitNext();
   }
 
-  void firstWriteOf(Transmission writer) {
-    List<Transmission> older = connections.subList(0, connections.indexOf(writer));
-    for (Transmission connection : List.copyOf(older)) {
-      if (!writer.client().near() || !connection.client().near()) {
-        connection.cut("a newer connection, of " + writer.client().name() + ", began to write");
+  void onFirstWrite(TransmissionHandler writer) {
+    List<TransmissionHandler> older = connections.subList(0, connections.indexOf(writer));
+    for (TransmissionHandler connection : List.copyOf(older)) {
+      if (!writer.client().local() || !connection.client().local()) {
+        connection.abort("a newer connection, of " + writer.client().name() + ", began to write");
       } else {
-        connection.intake().backlog().overtake();
+        connection.flowControl().barrier().markOvertaken();
       }
     }
   }
@@ -133,77 +133,79 @@ final class ServedExport {
    * Whether writes are acknowledged only when they are durable (rule L1): a client that survives a
    * power loss on this host must not lose acknowledged writes.
    */
-  boolean durableFor(Client client) {
-    return !client.near() && writeCache == WriteCache.DURABLE;
+  boolean requiresDurableWrites(NbdPeer nbdPeer) {
+    return !nbdPeer.local() && writeCache == WriteCacheMode.DURABLE;
   }
 
-  int flagsFor(Client client, boolean structured) {
+  int flagsFor(NbdPeer nbdPeer, boolean structured) {
     int flags =
         NbdProtocol.HAS_FLAGS
             | NbdProtocol.SEND_FLUSH
             | NbdProtocol.SEND_FUA
             | NbdProtocol.SEND_CACHE;
     if (structured) flags |= NbdProtocol.SEND_DF;
-    if (client.near()) flags |= NbdProtocol.CAN_MULTI_CONN;
+    if (nbdPeer.local()) flags |= NbdProtocol.CAN_MULTI_CONN;
     return flags
-        | (export.readOnly()
+        | (export.isReadOnly()
             ? NbdProtocol.READ_ONLY
             : NbdProtocol.SEND_TRIM | NbdProtocol.SEND_WRITE_ZEROES | NbdProtocol.SEND_FAST_ZERO);
   }
 
-  void left(Transmission connection) {
+  void onDisconnected(TransmissionHandler connection) {
     connections.remove(connection);
-    connectionsChanged();
+    onConnectionsChanged();
     finishIfEmpty();
   }
 
-  private void connectionsChanged() {
-    meters.connected(connections.size());
-    clients = connections.stream().map(Transmission::client).distinct().toList();
+  private void onConnectionsChanged() {
+    meters.setConnections(connections.size());
+    clients = connections.stream().map(TransmissionHandler::client).distinct().toList();
   }
 
   /** The connected clients. Any thread may call this. */
-  List<Client> clients() {
+  List<NbdPeer> clients() {
     return clients;
   }
 
   /** Closes this client's connections, and returns when they are closed. */
-  void disconnect(Client client, String reason) {
-    loop.events()
+  void disconnect(NbdPeer nbdPeer, String reason) {
+    loop.eventLoop()
         .submit(() -> {
-          for (Transmission connection : List.copyOf(connections))
-            if (connection.client().equals(client)) connection.cut(reason);
+          for (TransmissionHandler connection : List.copyOf(connections))
+            if (connection.client().equals(nbdPeer)) connection.abort(reason);
         })
         .awaitUninterruptibly();
   }
 
   /** Accepts no more clients. Completes once all requests are answered and all clients are gone. */
   CompletableFuture<Void> close() {
-    loop.events()
+    loop.eventLoop()
         .execute(() -> {
           closing = true;
-          for (Transmission connection : List.copyOf(connections)) connection.leave();
+          for (TransmissionHandler connection : List.copyOf(connections))
+            connection.closeGracefully();
           finishIfEmpty();
         });
     return closed;
   }
 
   /** Counts a request that the export will answer later. */
-  void kept() {
-    keptRequests++;
+  void onDeferred() {
+    deferredRequests++;
   }
 
-  void givenBack() {
-    keptRequests--;
+  void onDeferredCompleted() {
+    deferredRequests--;
     finishIfEmpty();
   }
 
   private void finishIfEmpty() {
-    if (closing && connections.isEmpty() && keptRequests == 0) closed.complete(null);
+    if (closing && connections.isEmpty() && deferredRequests == 0) closed.complete(null);
   }
 
-  void watch() {
-    for (Transmission connection : List.copyOf(connections)) connection.intake().watch();
+  void checkStalled() {
+    for (TransmissionHandler connection : List.copyOf(connections))
+      connection.flowControl().checkStalled();
   }
 
   Export export() {
@@ -220,15 +222,15 @@ final class ServedExport {
     return contentId.map(id -> id.exportName(export.name())).orElse(export.name());
   }
 
-  Loop loop() {
+  EventLoopContext loop() {
     return loop;
   }
 
-  ExportMeters meters() {
+  ExportMetrics meters() {
     return meters;
   }
 
-  LateAnswers late() {
-    return late;
+  CompletionQueue completions() {
+    return completions;
   }
 }

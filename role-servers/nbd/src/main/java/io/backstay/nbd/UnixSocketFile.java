@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.ConnectException;
@@ -28,8 +28,8 @@ final class UnixSocketFile {
   private final Path path;
   private final Object identity;
 
-  interface Bind {
-    void at(Path path) throws IOException;
+  interface Binder {
+    void bind(Path path) throws IOException;
   }
 
   private UnixSocketFile(Path path, Object identity) {
@@ -40,18 +40,18 @@ final class UnixSocketFile {
   /**
    * @throws BindException if another server uses the path, or if the path is not a socket
    */
-  static UnixSocketFile create(Path wanted, Time time, Bind bind) throws IOException {
+  static UnixSocketFile create(Path wanted, Env env, Binder bind) throws IOException {
     Path path = wanted.toAbsolutePath();
     requireFree(path);
     Path parent = Objects.requireNonNull(path.getParent(), "directory of a socket");
-    Path own = parent.resolve(".%06x".formatted(time.random().nextInt(1 << 24)));
+    Path own = parent.resolve(".%06x".formatted(env.random().nextInt(1 << 24)));
     Path bound = own.resolve("s");
     requireShort(path);
     requireShort(bound);
     Files.createDirectory(
         own, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     try {
-      bind.at(bound);
+      bind.bind(bound);
       Files.setPosixFilePermissions(bound, PosixFilePermissions.fromString("rw-------"));
       Object identity = identity(bound);
       Files.move(bound, path, StandardCopyOption.ATOMIC_MOVE);

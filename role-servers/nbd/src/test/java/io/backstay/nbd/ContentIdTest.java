@@ -14,15 +14,16 @@ class ContentIdTest {
   @Test
   void theIdMayBeOmittedOnlyUntilTheFirstChange() {
     for (String name : List.of("db", "")) {
-      assertThat(ORIGINAL.refusal("db", name)).isEmpty();
-      assertThat(RESTORED.refusal("db", name).orElseThrow()).contains("replaced by a restore");
+      assertThat(ORIGINAL.validateExportName("db", name)).isEmpty();
+      assertThat(RESTORED.validateExportName("db", name).orElseThrow())
+          .contains("replaced by a restore");
     }
   }
 
   @Test
   void onlyTheCurrentIdIsAccepted() {
-    assertThat(RESTORED.refusal("db", RESTORED.exportName("db"))).isEmpty();
-    assertThat(RESTORED.refusal("db", ORIGINAL.exportName("db"))).isPresent();
-    assertThat(ORIGINAL.refusal("db", RESTORED.exportName("db"))).isPresent();
+    assertThat(RESTORED.validateExportName("db", RESTORED.exportName("db"))).isEmpty();
+    assertThat(RESTORED.validateExportName("db", ORIGINAL.exportName("db"))).isPresent();
+    assertThat(ORIGINAL.validateExportName("db", RESTORED.exportName("db"))).isPresent();
   }
 }

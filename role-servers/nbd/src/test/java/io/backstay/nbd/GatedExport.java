@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -12,10 +12,10 @@ import java.util.concurrent.locks.Condition;
  * answered: immediately, while the gate is open.
  */
 final class GatedExport extends MemoryExport {
-  private final Guard guard = new Guard();
-  private final Condition changed = guard.newCondition();
+  private final CloseableLock lock = new CloseableLock();
+  private final Condition changed = lock.newCondition();
   private final List<String> calls = new ArrayList<>();
-  private final ArrayDeque<Answer> kept = new ArrayDeque<>();
+  private final ArrayDeque<Callback> kept = new ArrayDeque<>();
   private boolean open = true;
   private int errno;
   private int keptMax;
@@ -27,14 +27,14 @@ final class GatedExport extends MemoryExport {
   // ---- for the test
 
   void shut() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       open = false;
     }
   }
 
   /** Answers the waiting requests; later ones are answered immediately. */
   void open() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       open = true;
     }
     while (keptNow() > 0) answerOne(0);
@@ -42,63 +42,63 @@ final class GatedExport extends MemoryExport {
 
   /** From now on, all changes to the volume fail with this error. */
   void fail(int with) {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       errno = with;
     }
   }
 
   void answerOne(int error) {
-    Answer answer;
-    try (var _ = guard.hold()) {
-      answer = kept.remove();
+    Callback callback;
+    try (var _ = lock.acquire()) {
+      callback = kept.remove();
     }
-    answer.done(error);
+    callback.complete(error);
   }
 
   /** Answers the newest waiting request. */
-  Answer answerNewest() {
-    Answer answer;
-    try (var _ = guard.hold()) {
-      answer = kept.removeLast();
+  Callback answerNewest() {
+    Callback callback;
+    try (var _ = lock.acquire()) {
+      callback = kept.removeLast();
     }
-    answer.done(0);
-    return answer;
+    callback.complete(0);
+    return callback;
   }
 
   int keptNow() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       return kept.size();
     }
   }
 
   int keptMax() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       return keptMax;
     }
   }
 
   void awaitKept(int wanted) throws InterruptedException {
-    try (var _ = guard.holdInterruptibly()) {
+    try (var _ = lock.acquireInterruptibly()) {
       while (kept.size() < wanted) changed.await();
     }
   }
 
   List<String> calls() {
-    try (var _ = guard.hold()) {
+    try (var _ = lock.acquire()) {
       return List.copyOf(calls);
     }
   }
 
   // ---- for the server
 
-  private int note(String call, Answer answer) {
-    try (var _ = guard.hold()) {
+  private int note(String call, Callback callback) {
+    try (var _ = lock.acquire()) {
       calls.add(call);
       if (open) return errno;
-      kept.add(answer);
+      kept.add(callback);
       keptMax = Math.max(keptMax, kept.size());
       changed.signalAll();
-      return LATER;
+      return DEFERRED;
     }
   }
 
@@ -107,47 +107,47 @@ final class GatedExport extends MemoryExport {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Answer answer) {
-    try (var _ = guard.hold()) {
+  public int read(long offset, ByteBuffer into, Callback callback) {
+    try (var _ = lock.acquire()) {
       calls.add("read " + offset + " " + into.remaining());
     }
-    return super.read(offset, into, answer);
+    return super.read(offset, into, callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
-    super.write(offset, data, lengthBytes, durable, answer);
-    return note("write " + offset + " " + lengthBytes + how(durable), answer);
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+    super.write(offset, data, lengthBytes, durable, callback);
+    return note("write " + offset + " " + lengthBytes + how(durable), callback);
   }
 
   @Override
-  public int flush(Answer answer) {
-    return note("flush", answer);
+  public int flush(Callback callback) {
+    return note("flush", callback);
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
-    super.trim(offset, lengthBytes, durable, answer);
-    return note("trim " + offset + " " + lengthBytes + how(durable), answer);
+  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+    super.trim(offset, lengthBytes, durable, callback);
+    return note("trim " + offset + " " + lengthBytes + how(durable), callback);
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
-    super.extents(offset, lengthBytes, into, answer);
-    return note("extents " + offset + " " + lengthBytes, answer);
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+    super.extents(offset, lengthBytes, into, callback);
+    return note("extents " + offset + " " + lengthBytes, callback);
   }
 
   @Override
-  public int zeroes(
+  public int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer) {
-    super.zeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, answer);
+      Callback callback) {
+    super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback);
     String flags = (keepSpace ? " keep" : "") + (onlyIfFast ? " fast" : "");
-    return note("zeroes " + offset + " " + lengthBytes + flags + how(durable), answer);
+    return note("zeroes " + offset + " " + lengthBytes + flags + how(durable), callback);
   }
 }

@@ -23,44 +23,45 @@ final class LateExport extends MemoryExport implements AutoCloseable {
     }
   }
 
-  private int atOnceOrLater(IntSupplier request, Answer answer) {
+  private int atOnceOrLater(IntSupplier request, Callback callback) {
     // Queue behind waiting requests to keep the order: one client's requests may overlap.
     if (requests++ % 2 == 0 && work.isEmpty()) return request.getAsInt();
-    work.add(() -> answer.done(request.getAsInt()));
-    return LATER;
+    work.add(() -> callback.complete(request.getAsInt()));
+    return DEFERRED;
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Answer answer) {
-    return atOnceOrLater(() -> super.read(offset, into, answer), answer);
+  public int read(long offset, ByteBuffer into, Callback callback) {
+    return atOnceOrLater(() -> super.read(offset, into, callback), callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
-    return atOnceOrLater(() -> super.write(offset, data, lengthBytes, durable, answer), answer);
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+    return atOnceOrLater(() -> super.write(offset, data, lengthBytes, durable, callback), callback);
   }
 
   @Override
-  public int flush(Answer answer) {
-    return atOnceOrLater(() -> DONE, answer);
+  public int flush(Callback callback) {
+    return atOnceOrLater(() -> DONE, callback);
   }
 
   @Override
-  public int zeroes(
+  public int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer) {
+      Callback callback) {
     return atOnceOrLater(
-        () -> super.zeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, answer), answer);
+        () -> super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback),
+        callback);
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
-    return atOnceOrLater(() -> super.extents(offset, lengthBytes, into, answer), answer);
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+    return atOnceOrLater(() -> super.extents(offset, lengthBytes, into, callback), callback);
   }
 
   @Override

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.net.CertifiedGroup;
-import io.backstay.pki.ClientFiles;
-import io.backstay.seam.Time;
+import io.backstay.pki.NbdClientTlsFiles;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -287,17 +287,18 @@ class LibnbdIT {
             new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
         NbdServer server =
             new NbdServer(
-                Time.system(),
+                Env.system(),
                 NbdLimits.DEFAULT,
                 new SimpleMeterRegistry(),
                 group.credentials("s0", Role.STORAGE),
                 _ -> true)) {
-      server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCache.DURABLE);
+      server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCacheMode.DURABLE);
       NbdListener listener = server.listenTcp("0.0.0.0:0", any -> true);
       Path files = directory.resolve("client");
       group
           .ca()
-          .issueClient("host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new ClientFiles(files));
+          .issueClient(
+              "host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new NbdClientTlsFiles(files));
       String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
       nbdsh(
           """

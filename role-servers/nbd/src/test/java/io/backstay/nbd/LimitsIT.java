@@ -3,8 +3,8 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -37,10 +37,10 @@ class LimitsIT {
   }
 
   private void serve(long connectionBytes, long totalBytes, int requests) throws IOException {
-    serve(connectionBytes, totalBytes, requests, Time.system());
+    serve(connectionBytes, totalBytes, requests, Env.system());
   }
 
-  private void serve(long connectionBytes, long totalBytes, int requests, Time time)
+  private void serve(long connectionBytes, long totalBytes, int requests, Env env)
       throws IOException {
     NbdLimits limits =
         new NbdLimits(
@@ -54,7 +54,7 @@ class LimitsIT {
             4096,
             Duration.ofSeconds(1),
             2);
-    served = new Served(directory, export, limits, time);
+    served = new Served(directory, export, limits, env);
   }
 
   private RawClient client() throws IOException {
@@ -223,11 +223,11 @@ class LimitsIT {
    */
   @Test
   void aClientThatTricklesBytesIsDisconnectedWhenItsMemoryIsNeeded() throws Exception {
-    Time faster =
-        new OtherTime(Time.system()) {
+    Env faster =
+        new ForwardingEnv(Env.system()) {
           @Override
-          public long nanos() {
-            return 20 * time.nanos();
+          public long nanoTime() {
+            return 20 * delegate.nanoTime();
           }
         };
     serve(64 * MIB, MIB / 2, 100, faster);
@@ -256,7 +256,7 @@ class LimitsIT {
   @Test
   void eachExportHasAConnectionLimit() throws Exception {
     serve(MIB, MIB, 10);
-    served.server.add(new MemoryExport("other", MIB), WriteCache.DURABLE);
+    served.server.add(new MemoryExport("other", MIB), WriteCacheMode.DURABLE);
     List<RawClient> clients = new ArrayList<>();
     for (int i = 0; i < 4; i++) clients.add(client());
     assertThatThrownBy(this::client).hasMessageContaining("vol0 has 4 connections, the limit");
@@ -291,7 +291,7 @@ class LimitsIT {
       old.write(0, 2, 512, new byte[512]);
       for (int i = 0; i < 20; i++) {
         try (RawClient impatient = RawClient.greeted(served.unixAddress())) {
-          impatient.send(NbdSocket.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)));
+          impatient.send(NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)));
         }
       }
       export.open();
@@ -317,11 +317,11 @@ class LimitsIT {
     serve(MIB, MIB, 10);
     try (RawClient client = RawClient.greeted(served.unixAddress())) {
       for (int i = 0; i < 8; i++) client.option(NbdProtocol.OPT_LIST);
-      client.send(NbdSocket.option(NbdProtocol.OPT_LIST, new byte[0]));
+      client.send(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[0]));
       assertThat(client.isClosed()).isTrue();
     }
     try (RawClient client = RawClient.greeted(served.unixAddress())) {
-      client.send(NbdSocket.option(NbdProtocol.OPT_LIST, new byte[4097]));
+      client.send(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[4097]));
       assertThat(client.isClosed()).isTrue();
     }
   }

@@ -9,7 +9,7 @@ class MemoryExport implements Export {
   private final String name;
   private final ByteBuffer bytes;
   private volatile long sizeBytes;
-  volatile boolean readOnly;
+  volatile boolean isReadOnly;
 
   MemoryExport(String name, int sizeBytes) {
     this.name = name;
@@ -18,7 +18,7 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public Optional<Long> born() {
+  public Optional<Long> createdVersion() {
     return Optional.of(1L);
   }
 
@@ -43,8 +43,8 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public boolean readOnly() {
-    return readOnly;
+  public boolean isReadOnly() {
+    return isReadOnly;
   }
 
   @Override
@@ -53,14 +53,14 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Answer answer) {
+  public int read(long offset, ByteBuffer into, Callback callback) {
     into.put(into.position(), bytes, (int) offset, into.remaining());
     return DONE;
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
     int at = (int) offset;
     for (int i = 0; i < data.size(); i++) {
       ByteBuffer piece = data.get(i);
@@ -71,23 +71,23 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int flush(Answer answer) {
+  public int flush(Callback callback) {
     return DONE;
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
+  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
     return clear(offset, lengthBytes);
   }
 
   @Override
-  public int zeroes(
+  public int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer) {
+      Callback callback) {
     return clear(offset, lengthBytes);
   }
 
@@ -98,7 +98,7 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
     for (long at = offset; at < offset + lengthBytes; at += 512) {
       boolean zero = isZero((int) at);
       into.add(512, zero, zero);

@@ -2,8 +2,8 @@ package io.backstay.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.net.Newcomers;
-import io.backstay.seam.Time;
+import io.backstay.net.PendingConnections;
+import io.backstay.seam.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PoolArenaMetric;
@@ -61,14 +61,14 @@ class NbdFuzzIT {
     }
 
     @Override
-    public int read(long offset, ByteBuffer into, Answer answer) {
+    public int read(long offset, ByteBuffer into, Callback callback) {
       check("read", offset, into.remaining());
-      return super.read(offset, into, answer);
+      return super.read(offset, into, callback);
     }
 
     @Override
     public int write(
-        long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
+        long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
       check("write", offset, lengthBytes);
       int there = data.stream().mapToInt(ByteBuffer::remaining).sum();
       if (there != lengthBytes) wrong = "write of " + lengthBytes + " with " + there;
@@ -77,40 +77,40 @@ class NbdFuzzIT {
         part.duplicate().get(model, at, part.remaining());
         at += part.remaining();
       }
-      return super.write(offset, data, lengthBytes, durable, answer);
+      return super.write(offset, data, lengthBytes, durable, callback);
     }
 
     @Override
-    public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
+    public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
       check("trim", offset, lengthBytes);
       Arrays.fill(model, (int) offset, (int) (offset + lengthBytes), (byte) 0);
-      return super.trim(offset, lengthBytes, durable, answer);
+      return super.trim(offset, lengthBytes, durable, callback);
     }
 
     @Override
-    public int zeroes(
+    public int writeZeroes(
         long offset,
         long lengthBytes,
         boolean keepSpace,
         boolean onlyIfFast,
         boolean durable,
-        Answer answer) {
+        Callback callback) {
       check("zeroes", offset, lengthBytes);
-      int result = super.zeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, answer);
+      int result = super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback);
       if (result == DONE) Arrays.fill(model, (int) offset, (int) (offset + lengthBytes), (byte) 0);
       return result;
     }
 
     @Override
-    public int flush(Answer answer) {
+    public int flush(Callback callback) {
       kinds.merge("flush", 1, Integer::sum);
-      return super.flush(answer);
+      return super.flush(callback);
     }
 
     @Override
-    public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
+    public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
       check("extents", offset, lengthBytes);
-      return super.extents(offset, lengthBytes, into, answer);
+      return super.extents(offset, lengthBytes, into, callback);
     }
   }
 
@@ -122,12 +122,12 @@ class NbdFuzzIT {
     bytes.putInt(random.nextInt(20) == 0 ? random.nextInt() : random.nextInt(4));
     for (int i = random.nextInt(6); i > 0; i--) option(bytes, random);
     if (random.nextBoolean()) {
-      bytes.put(NbdSocket.option(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]).flip());
+      bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]).flip());
       byte[] context = RawClient.query(Served.NAME, NbdProtocol.BASE_ALLOCATION);
-      bytes.put(NbdSocket.option(NbdProtocol.OPT_SET_META_CONTEXT, context).flip());
+      bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_SET_META_CONTEXT, context).flip());
     }
     if (random.nextInt(8) > 0) {
-      bytes.put(NbdSocket.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip());
+      bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip());
       for (int i = random.nextInt(60); i > 0 && bytes.remaining() > 40_000; i--) {
         request(bytes, random);
       }
@@ -155,7 +155,7 @@ class NbdFuzzIT {
         };
     int option =
         random.nextInt(10) == 0 ? random.nextInt() : OPTIONS.get(random.nextInt(OPTIONS.size()));
-    ByteBuffer whole = NbdSocket.option(option, content).flip();
+    ByteBuffer whole = NbdSocket.encodeOption(option, content).flip();
     if (random.nextInt(20) == 0) whole.putInt(12, random.nextInt());
     bytes.put(whole);
   }
@@ -207,7 +207,7 @@ class NbdFuzzIT {
   void theExportSeesOnlyValidRequestsWhateverIsSent() {
     StrictExport export = new StrictExport();
     for (int seed = 0; seed < SEEDS; seed++) {
-      InFlight inFlight = new InFlight(1 << 20);
+      InFlightLimiter inFlight = new InFlightLimiter(1 << 20);
       EmbeddedChannel channel = embedded(export, inFlight);
       Random random = new Random(seed);
       byte[] sent = conversation(random);
@@ -242,40 +242,43 @@ class NbdFuzzIT {
     assertThat(Arrays.mismatch(all.array(), export.model)).isEqualTo(-1);
   }
 
-  private EmbeddedChannel embedded(Export export, InFlight inFlight) {
+  private EmbeddedChannel embedded(Export export, InFlightLimiter inFlight) {
     EmbeddedChannel channel = new EmbeddedChannel();
     channel.config().setAllocator(allocator);
-    ReadMemory reads = new ReadMemory(channel.alloc());
-    ReplyMemory replies = new ReplyMemory(channel.alloc());
+    ReadBuffers reads = new ReadBuffers(channel.alloc());
+    ReplyBuffers replies = new ReplyBuffers(channel.alloc());
     channel
         .closeFuture()
         .addListener(closed -> {
           reads.close();
           replies.close();
         });
-    Exports exports = new Exports();
+    NbdExportRegistry exports = new NbdExportRegistry();
     exports.add(
         new ServedExport(
             export,
             Optional.empty(),
-            WriteCache.DURABLE,
-            new Loop(channel.eventLoop(), reads, replies),
-            new ExportMeters(export.name(), new SimpleMeterRegistry(), Time.system())));
+            WriteCacheMode.DURABLE,
+            new EventLoopContext(channel.eventLoop(), reads, replies),
+            new ExportMetrics(export.name(), new SimpleMeterRegistry(), Env.system())));
     ListenerSettings entrance =
         new ListenerSettings("nowhere", exports, any -> true, Optional.empty(), false);
-    Client client = new Client("a fuzzer", true, Optional.empty());
+    NbdPeer nbdPeer = new NbdPeer("a fuzzer", true, Optional.empty());
     channel
         .pipeline()
         .addLast(
-            new Negotiation(
+            new NegotiationHandler(
                 entrance,
-                client,
+                nbdPeer,
                 NbdLimits.DEFAULT,
                 inFlight,
-                new SocketReads(),
-                new Newcomers<>(
-                    1, Negotiation::makeRoom, LoggerFactory.getLogger("strangers"), Time.system()),
-                Time.system()));
+                new ReadBufferAllocator(),
+                new PendingConnections<>(
+                    1,
+                    NegotiationHandler::evict,
+                    LoggerFactory.getLogger("strangers"),
+                    Env.system()),
+                Env.system()));
     return channel;
   }
 

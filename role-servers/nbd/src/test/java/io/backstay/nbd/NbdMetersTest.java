@@ -86,7 +86,7 @@ class NbdMetersTest {
   void everyRequestOfABatchIsCounted() throws IOException {
     int depth = 64;
     served.server.remove(Served.NAME);
-    served.server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCache.DURABLE);
+    served.server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCacheMode.DURABLE);
     try (RawClient client = RawClient.using(Served.NAME, served.tcpAddress())) {
       ByteBuffer all = ByteBuffer.allocate(depth * NbdProtocol.REQUEST_BYTES);
       for (int i = 0; i < depth; i++) {
@@ -128,7 +128,7 @@ class NbdMetersTest {
     GatedExport gated = new GatedExport();
     gated.fail(Errno.EIO);
     served.server.remove(Served.NAME);
-    served.server.add(gated, WriteCache.DURABLE);
+    served.server.add(gated, WriteCacheMode.DURABLE);
     try (RawClient client = RawClient.using(Served.NAME, served.tcpAddress())) {
       client.write(0, 1, 0, new byte[BLOCK]);
       assertThat(client.answer(0).error()).isEqualTo(Errno.EIO);
@@ -154,7 +154,7 @@ class NbdMetersTest {
         .extracting(Meter::getId)
         .extracting(id -> id.getTag("volume"))
         .doesNotContain(Served.NAME);
-    served.server.add(late, WriteCache.DURABLE);
+    served.server.add(late, WriteCacheMode.DURABLE);
     assertThat(requests("write")).isZero();
   }
 }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.net.CertifiedGroup;
-import io.backstay.net.Credentials;
+import io.backstay.net.TlsCredentials;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.ClientFiles;
 import io.backstay.pki.FixedTime;
-import io.backstay.seam.Time;
+import io.backstay.pki.NbdClientTlsFiles;
+import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -43,12 +43,12 @@ class NbdTlsIT {
   @BeforeEach
   void serve() throws IOException {
     group = new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
-    Credentials own = group.credentials("s0", Role.STORAGE);
+    TlsCredentials own = group.credentials("s0", Role.STORAGE);
     server =
         new NbdServer(
-            Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own, _ -> isOperator);
-    server.add(new MemoryExport(Served.NAME, SIZE_BYTES), WriteCache.DURABLE);
-    server.add(new MemoryExport("secret", SIZE_BYTES), WriteCache.DURABLE);
+            Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own, _ -> isOperator);
+    server.add(new MemoryExport(Served.NAME, SIZE_BYTES), WriteCacheMode.DURABLE);
+    server.add(new MemoryExport("secret", SIZE_BYTES), WriteCacheMode.DURABLE);
     listener = server.listenTcp("0.0.0.0:0", any -> true);
   }
 
@@ -60,7 +60,7 @@ class NbdTlsIT {
 
   /** A directory of certificates in the form that libnbd expects. */
   private Path certificates(Role role) throws IOException {
-    Credentials credentials = group.credentials("x0", role);
+    TlsCredentials credentials = group.credentials("x0", role);
     Path files = Files.createDirectories(directory.resolve("pki-" + role));
     Files.copy(credentials.ca(), files.resolve("ca-cert.pem"));
     Files.copy(credentials.certificate(), files.resolve("client-cert.pem"));
@@ -73,11 +73,13 @@ class NbdTlsIT {
     return client(of, 1, volumes);
   }
 
-  private Path client(CertifiedGroup of, long born, String... volumes) throws IOException {
-    Path files = directory.resolve("pki-%d-%s".formatted(born, String.join("-", volumes)));
+  private Path client(CertifiedGroup of, long createdVersion, String... volumes)
+      throws IOException {
+    Path files =
+        directory.resolve("pki-%d-%s".formatted(createdVersion, String.join("-", volumes)));
     Map<String, Long> all = new HashMap<>();
-    for (String volume : volumes) all.put(volume, born);
-    of.ca().issueClient("host1", all, Period.ofDays(1), new ClientFiles(files));
+    for (String volume : volumes) all.put(volume, createdVersion);
+    of.ca().issueClient("host1", all, Period.ofDays(1), new NbdClientTlsFiles(files));
     return files;
   }
 
@@ -163,7 +165,7 @@ class NbdTlsIT {
     for (Role role : Role.values()) {
       if (role == Role.CLIENT) continue;
       NbdTools.Outcome outcome = NbdTools.outcome("nbdinfo", uri("secret", certificates(role)));
-      assertThat(outcome.exit() == 0).as(role.word()).isEqualTo(role == Role.OPERATOR);
+      assertThat(outcome.exit() == 0).as(role.externalName()).isEqualTo(role == Role.OPERATOR);
     }
   }
 
@@ -174,9 +176,9 @@ class NbdTlsIT {
     String uri = uri("secret", certificates(Role.OPERATOR));
     Process writer = new ProcessBuilder("nbdcopy", "-", uri).start(); // waits for its input
     try {
-      while (server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+      while (server.clients("secret").isEmpty()) Env.system().sleep(Duration.ofMillis(20));
       isOperator = false;
-      while (!server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+      while (!server.clients("secret").isEmpty()) Env.system().sleep(Duration.ofMillis(20));
     } finally {
       writer.destroyForcibly();
     }
@@ -186,10 +188,11 @@ class NbdTlsIT {
   @Test
   void anExpiredCertificateIsRefused() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    Time past = new FixedTime(Instant.now().minus(Duration.ofDays(2)));
+    Env past = new FixedTime(Instant.now().minus(Duration.ofDays(2)));
     Path files = directory.resolve("pki-past");
     CertificateAuthority.open(group.ca().certificateFile().getParent(), "group", past)
-        .issueClient("host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new ClientFiles(files));
+        .issueClient(
+            "host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new NbdClientTlsFiles(files));
     assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, files)).exit()).isNotZero();
   }
 
@@ -241,11 +244,11 @@ class NbdTlsIT {
     MemoryExport point =
         new MemoryExport("point", SIZE_BYTES) {
           @Override
-          public Optional<Long> born() {
+          public Optional<Long> createdVersion() {
             return Optional.empty();
           }
         };
-    server.add(point, WriteCache.DURABLE);
+    server.add(point, WriteCacheMode.DURABLE);
     assertThat(NbdTools.outcome("nbdinfo", uri("point", client(group, "point"))).exit())
         .isNotZero();
     NbdTools.run("nbdinfo", uri("point", certificates(Role.OPERATOR)));
@@ -265,8 +268,8 @@ class NbdTlsIT {
     try (RawClient client =
         RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
       ByteBuffer both = ByteBuffer.allocate(32);
-      both.put(NbdSocket.option(NbdProtocol.OPT_STARTTLS, new byte[0]).flip());
-      both.put(NbdSocket.option(NbdProtocol.OPT_LIST, new byte[0]).flip());
+      both.put(NbdSocket.encodeOption(NbdProtocol.OPT_STARTTLS, new byte[0]).flip());
+      both.put(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[0]).flip());
       client.send(both);
       assertThat(client.isClosed()).isTrue();
     }

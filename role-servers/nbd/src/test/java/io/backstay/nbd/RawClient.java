@@ -60,7 +60,7 @@ public final class RawClient implements AutoCloseable {
   }
 
   void greet(int flags) throws IOException {
-    socket.greet(flags);
+    socket.exchangeGreeting(flags);
   }
 
   // ---- options
@@ -90,7 +90,7 @@ public final class RawClient implements AutoCloseable {
 
   /** The replies, including the last one. */
   List<Reply> option(int option, byte... data) throws IOException {
-    send(NbdSocket.option(option, data));
+    send(NbdSocket.encodeOption(option, data));
     List<Reply> replies = new ArrayList<>();
     do {
       replies.add(reply());
@@ -202,7 +202,7 @@ public final class RawClient implements AutoCloseable {
 
   /** Waits until the server closes the connection. Returns false if it sends data instead. */
   boolean isClosed() {
-    return socket.isClosed();
+    return socket.awaitClosed();
   }
 
   @Override

@@ -59,10 +59,10 @@ class RealClientsIT {
   void nbdinfoSeesAllAdvertisedFeatures() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
     for (String uri : uris()) {
-      JsonNode told = new ObjectMapper().readTree(NbdTools.run("nbdinfo", "--json", uri));
-      assertThat(told.get("protocol").asText()).isEqualTo("newstyle-fixed");
-      assertThat(told.get("structured").asBoolean()).isTrue();
-      JsonNode seen = told.get("exports").get(0);
+      JsonNode notified = new ObjectMapper().readTree(NbdTools.run("nbdinfo", "--json", uri));
+      assertThat(notified.get("protocol").asText()).isEqualTo("newstyle-fixed");
+      assertThat(notified.get("structured").asBoolean()).isTrue();
+      JsonNode seen = notified.get("exports").get(0);
       assertThat(seen.get("export-name").asText()).isEqualTo(Served.NAME);
       assertThat(seen.get("export-size").asLong()).isEqualTo(SIZE_BYTES);
       assertThat(seen.get("contexts").toString()).contains("base:allocation");

@@ -2,7 +2,7 @@ package io.backstay.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -35,10 +35,10 @@ class RuleL8IT {
   private NbdListener tcp;
 
   /** The server treats all TCP clients as remote. */
-  private void serve(NbdLimits limits, WriteCache writeCache) throws IOException {
+  private void serve(NbdLimits limits, WriteCacheMode writeCache) throws IOException {
     server =
         new NbdServer(
-            Time.system(),
+            Env.system(),
             limits,
             new SimpleMeterRegistry(),
             Optional.empty(),
@@ -75,7 +75,7 @@ class RuleL8IT {
 
   @Test
   void aNewConnectionWaitsForTheRequestsOfAnOlderOne() throws Exception {
-    serve(ONE_REQUEST, WriteCache.DURABLE);
+    serve(ONE_REQUEST, WriteCacheMode.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
         RawClient young = RawClient.greeted(nearAddress())) {
@@ -121,7 +121,7 @@ class RuleL8IT {
 
   /** Sends GO, immediately followed by a read. */
   private static void goAndRead(RawClient client) throws IOException {
-    ByteBuffer go = NbdSocket.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip();
+    ByteBuffer go = NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip();
     ByteBuffer both = ByteBuffer.allocate(go.remaining() + NbdProtocol.REQUEST_BYTES);
     both.put(go).put(RawClient.requestBytes(NbdProtocol.READ, 0, 7, 512, 512).flip());
     client.send(both);
@@ -129,7 +129,7 @@ class RuleL8IT {
 
   @Test
   void aNewConnectionWaitsForTheRestOfAPartialRequest() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
         RawClient young = RawClient.greeted(nearAddress())) {
@@ -146,7 +146,7 @@ class RuleL8IT {
 
   @Test
   void aNewConnectionDoesNotWaitForLaterRequests() throws Exception {
-    serve(ONE_REQUEST, WriteCache.DURABLE);
+    serve(ONE_REQUEST, WriteCacheMode.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
         RawClient young = RawClient.greeted(nearAddress())) {
@@ -168,7 +168,7 @@ class RuleL8IT {
 
   @Test
   void aClientThatStallsMidRequestContinuesAfterOthersHaveRead() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient old = near()) {
       beginToWrite(old);
       try (RawClient young = near()) {
@@ -182,7 +182,7 @@ class RuleL8IT {
 
   @Test
   void aClientThatStallsMidWriteDoesNotOverwriteANewerClientsData() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient old = near()) {
       beginToWrite(old);
       try (RawClient young = near()) {
@@ -196,8 +196,8 @@ class RuleL8IT {
 
   @Test
   void noConnectionWaitsOnAReadOnlyExport() throws Exception {
-    serve(ONE_REQUEST, WriteCache.DURABLE);
-    export.readOnly = true;
+    serve(ONE_REQUEST, WriteCacheMode.DURABLE);
+    export.isReadOnly = true;
     try (RawClient old = near()) {
       export.shut();
       old.request(NbdProtocol.FLUSH, 0, 1, 0, 0);
@@ -224,13 +224,13 @@ class RuleL8IT {
     MemoryExport noting =
         new MemoryExport("noting", 1 << 20) {
           @Override
-          public int flush(Answer answer) {
+          public int flush(Callback callback) {
             threads.add(Thread.currentThread());
             return DONE;
           }
         };
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
-    server.add(noting, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
+    server.add(noting, WriteCacheMode.DURABLE);
     NbdListener another = server.listenUnix(directory.resolve("n"), "noting");
     for (int i = 0; i < 6; i++) {
       for (SocketAddress address :
@@ -246,7 +246,7 @@ class RuleL8IT {
 
   @Test
   void theFirstRemoteWriteClosesEveryOlderConnection() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient oldNear = near();
         RawClient oldFar = far();
         RawClient young = far()) {
@@ -262,7 +262,7 @@ class RuleL8IT {
 
   @Test
   void aRemoteConnectionIsClosedByTheFirstWriteOfANewerLocalOne() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient oldFar = far();
         RawClient young = near()) {
       oldFar.store(0, BYTES);
@@ -274,7 +274,7 @@ class RuleL8IT {
 
   @Test
   void requestsSentAfterANewerConnectionsFirstWriteAreNotExecuted() throws Exception {
-    serve(ONE_REQUEST, WriteCache.VOLATILE);
+    serve(ONE_REQUEST, WriteCacheMode.VOLATILE);
     try (RawClient old = far();
         RawClient young = far()) {
       export.shut();
@@ -292,7 +292,7 @@ class RuleL8IT {
 
   @Test
   void localConnectionsStayOpen() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient old = near();
         RawClient young = near()) {
       young.store(0, BYTES);
@@ -303,23 +303,23 @@ class RuleL8IT {
 
   @Test
   void multipleConnectionsAreOfferedOnlyToLocalClients() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     assertThat(flagsAt(nearAddress()) & NbdProtocol.CAN_MULTI_CONN).isNotZero();
     assertThat(flagsAt(farAddress()) & NbdProtocol.CAN_MULTI_CONN).isZero();
   }
 
   private static int flagsAt(SocketAddress address) throws IOException {
     try (RawClient client = RawClient.greeted(address)) {
-      ByteBuffer told =
+      ByteBuffer notified =
           client.option(NbdProtocol.OPT_INFO, RawClient.wish(Served.NAME)).getFirst().bytes();
-      return told.getShort(10);
+      return notified.getShort(10);
     }
   }
 
   /** Rule L1. */
   @Test
   void aRemoteWriteIsDurableUnlessTheVolumeSaysOtherwise() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.DURABLE);
     try (RawClient far = far()) {
       far.store(0, BYTES);
     }
@@ -332,7 +332,7 @@ class RuleL8IT {
   /** Rule L1. */
   @Test
   void aVolatileWriteCacheAcknowledgesRemoteWritesLikeLocalOnes() throws Exception {
-    serve(NbdLimits.DEFAULT, WriteCache.VOLATILE);
+    serve(NbdLimits.DEFAULT, WriteCacheMode.VOLATILE);
     try (RawClient far = far()) {
       far.store(0, BYTES);
     }

@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -25,12 +25,12 @@ final class Served implements AutoCloseable {
   }
 
   Served(Path directory, Export export, NbdLimits limits) throws IOException {
-    this(directory, export, limits, Time.system());
+    this(directory, export, limits, Env.system());
   }
 
-  Served(Path directory, Export export, NbdLimits limits, Time time) throws IOException {
-    server = new NbdServer(time, limits, meters);
-    server.add(export, WriteCache.DURABLE);
+  Served(Path directory, Export export, NbdLimits limits, Env env) throws IOException {
+    server = new NbdServer(env, limits, meters);
+    server.add(export, WriteCacheMode.DURABLE);
     unix = server.listenUnix(directory.resolve("vol0.sock"), export.name());
     tcp = server.listenTcp("127.0.0.1:0", any -> true);
   }

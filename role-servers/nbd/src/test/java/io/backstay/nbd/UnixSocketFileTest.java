@@ -3,7 +3,7 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.BindException;
@@ -26,8 +26,8 @@ class UnixSocketFileTest {
   @BeforeEach
   void serve() {
     path = directory.resolve("vol0.sock");
-    server = new NbdServer(Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
-    server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCache.DURABLE);
+    server = new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
+    server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCacheMode.DURABLE);
   }
 
   @AfterEach
@@ -75,7 +75,7 @@ class UnixSocketFileTest {
   @Test
   void theSocketOfARunningServerIsNotReplaced() throws IOException {
     try (NbdServer other =
-        new NbdServer(Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry())) {
+        new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry())) {
       server.listenUnix(path, Served.NAME);
       assertThatThrownBy(() -> other.listenUnix(path, Served.NAME))
           .isInstanceOf(BindException.class)

@@ -18,7 +18,7 @@ public final class WaitingClient {
     // Split into two buffers, as can happen with data from a network.
     int half = bytes.length / 3;
     List<ByteBuffer> parts = List.of(all.slice(0, half), all.slice(half, bytes.length - half));
-    return call(answer -> export.write(offset, parts, bytes.length, durable, answer));
+    return call(callback -> export.write(offset, parts, bytes.length, durable, callback));
   }
 
   public int flush() {
@@ -26,25 +26,25 @@ public final class WaitingClient {
   }
 
   public int trim(long offset, long length, boolean durable) {
-    return call(answer -> export.trim(offset, length, durable, answer));
+    return call(callback -> export.trim(offset, length, durable, callback));
   }
 
   public int zeroes(long offset, long length, boolean keepSpace) {
-    return call(answer -> export.zeroes(offset, length, keepSpace, false, false, answer));
+    return call(callback -> export.writeZeroes(offset, length, keepSpace, false, false, callback));
   }
 
   public byte[] read(long offset, int length) {
     ByteBuffer into = ByteBuffer.allocateDirect(length);
-    int error = call(answer -> export.read(offset, into, answer));
+    int error = call(callback -> export.read(offset, into, callback));
     if (error != 0) throw new IllegalStateException("errno " + error);
     byte[] bytes = new byte[length];
     into.get(0, bytes);
     return bytes;
   }
 
-  private static int call(ToIntFunction<Export.Answer> request) {
+  private static int call(ToIntFunction<Export.Callback> request) {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = request.applyAsInt(later::complete);
-    return now == Export.LATER ? later.join() : now;
+    return now == Export.DEFERRED ? later.join() : now;
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -46,13 +46,13 @@ final class FileTree {
   private static final int GARBAGE_MAX = 1024;
 
   /** What a name refers to. */
-  record Node(long id, boolean isDirectory) {
+  record DirEntry(long id, boolean isDirectory) {
     byte[] encode() {
       return ByteBuffer.allocate(9).put((byte) (isDirectory ? 1 : 0)).putLong(id).array();
     }
 
-    static Node decode(byte[] value) {
-      return new Node(ByteBuffer.wrap(value).getLong(1), value[0] == 1);
+    static DirEntry decode(byte[] value) {
+      return new DirEntry(ByteBuffer.wrap(value).getLong(1), value[0] == 1);
     }
   }
 
@@ -61,37 +61,37 @@ final class FileTree {
     boolean visit(String path, long file) throws IOException, E;
   }
 
-  private static final class Opened {
+  private static final class OpenFile {
     private final PoolFile file;
     private final AtomicInteger users = new AtomicInteger();
     private boolean deleted;
 
-    Opened(PoolFile file) {
+    OpenFile(PoolFile file) {
       this.file = file;
     }
   }
 
-  private final PoolParts parts;
+  private final PoolContext context;
   private final NameStore names;
   private final LongSupplier ids;
-  private final Census census = new Census();
-  private final Guard lock = new Guard();
-  private final Guard collecting = new Guard();
-  private final Map<Long, Opened> opened = new ConcurrentHashMap<>();
+  private final ShardCounts shardCounts = new ShardCounts();
+  private final CloseableLock lock = new CloseableLock();
+  private final CloseableLock collectLock = new CloseableLock();
+  private final Map<Long, OpenFile> opened = new ConcurrentHashMap<>();
   private final Map<List<String>, Long> directories = new HashMap<>();
   private final Queue<Long> garbage = new LinkedBlockingQueue<>();
 
   /** Reads every inode once, for the census. */
-  FileTree(PoolParts parts, LongSupplier ids) throws IOException {
-    this.parts = parts;
-    this.names = parts.names();
+  FileTree(PoolContext context, LongSupplier ids) throws IOException {
+    this.context = context;
+    this.names = context.names();
     this.ids = ids;
     names.forEach(
-        INODES, value -> census.replace(Optional.empty(), Optional.of(Inode.decode(value))));
+        INODES, value -> shardCounts.replace(Optional.empty(), Optional.of(Inode.decode(value))));
   }
 
-  Census census() {
-    return census;
+  ShardCounts shardCounts() {
+    return shardCounts;
   }
 
   private static String inodeKey(long file) {
@@ -119,22 +119,22 @@ final class FileTree {
   private long directory(List<String> path) throws IOException {
     if (path.isEmpty()) return ROOT;
     if (!directories.containsKey(path)) {
-      Node node = require(path.subList(0, path.size() - 1), path.getLast());
-      if (!node.isDirectory()) throw new NotDirectoryException(String.join("/", path));
-      directories.put(List.copyOf(path), node.id());
+      DirEntry dirEntry = require(path.subList(0, path.size() - 1), path.getLast());
+      if (!dirEntry.isDirectory()) throw new NotDirectoryException(String.join("/", path));
+      directories.put(List.copyOf(path), dirEntry.id());
     }
     return directories.get(path);
   }
 
-  Optional<Node> find(List<String> path, String name) throws IOException {
-    try (var _ = lock.hold()) {
-      return names.get(nameKey(directory(path), name)).map(Node::decode);
+  Optional<DirEntry> find(List<String> path, String name) throws IOException {
+    try (var _ = lock.acquire()) {
+      return names.get(nameKey(directory(path), name)).map(DirEntry::decode);
     } catch (NoSuchFileException directoryIsGone) {
       return Optional.empty();
     }
   }
 
-  private Node require(List<String> path, String name) throws IOException {
+  private DirEntry require(List<String> path, String name) throws IOException {
     return find(path, name).orElseThrow(() -> new NoSuchFileException(describe(path, name)));
   }
 
@@ -143,17 +143,17 @@ final class FileTree {
   }
 
   /** The next few names in a directory, in order, after the given one; "" for the first. */
-  SortedMap<String, Node> namesAfter(List<String> path, String after) throws IOException {
-    try (var _ = lock.hold()) {
+  SortedMap<String, DirEntry> namesAfter(List<String> path, String after) throws IOException {
+    try (var _ = lock.acquire()) {
       return namesAfter(directory(path), after);
     }
   }
 
-  private SortedMap<String, Node> namesAfter(long directory, String after) throws IOException {
+  private SortedMap<String, DirEntry> namesAfter(long directory, String after) throws IOException {
     String prefix = nameKey(directory, "");
-    SortedMap<String, Node> found = new TreeMap<>();
+    SortedMap<String, DirEntry> found = new TreeMap<>();
     for (Map.Entry<String, byte[]> entry : names.scan(prefix, prefix + after + '\0', SCAN_ENTRIES))
-      found.put(entry.getKey().substring(prefix.length()), Node.decode(entry.getValue()));
+      found.put(entry.getKey().substring(prefix.length()), DirEntry.decode(entry.getValue()));
     return found;
   }
 
@@ -168,7 +168,7 @@ final class FileTree {
       long directory, String prefix, List<String> after, Visitor<E> visitor) throws IOException, E {
     String name = after.isEmpty() ? "" : after.getFirst();
     if (after.size() > 1) {
-      Optional<Node> begun = names.get(nameKey(directory, name)).map(Node::decode);
+      Optional<DirEntry> begun = names.get(nameKey(directory, name)).map(DirEntry::decode);
       List<String> rest = after.subList(1, after.size());
       if (begun.isPresent() && !walk(begun.get().id(), prefix + name + "/", rest, visitor))
         return false;
@@ -176,12 +176,12 @@ final class FileTree {
     for (var part = namesAfter(directory, name);
         !part.isEmpty();
         part = namesAfter(directory, part.lastKey()))
-      for (Map.Entry<String, Node> entry : part.entrySet()) {
-        Node node = entry.getValue();
+      for (Map.Entry<String, DirEntry> entry : part.entrySet()) {
+        DirEntry dirEntry = entry.getValue();
         String path = prefix + entry.getKey();
-        if (!(node.isDirectory()
-            ? walk(node.id(), path + "/", List.of(), visitor)
-            : visitor.visit(path, node.id()))) return false;
+        if (!(dirEntry.isDirectory()
+            ? walk(dirEntry.id(), path + "/", List.of(), visitor)
+            : visitor.visit(path, dirEntry.id()))) return false;
       }
     return true;
   }
@@ -191,22 +191,22 @@ final class FileTree {
   }
 
   void makeDirectory(List<String> path, String name) throws IOException {
-    try (var _ = lock.hold()) {
-      Optional<Node> node = find(path, name);
-      if (node.isEmpty())
+    try (var _ = lock.acquire()) {
+      Optional<DirEntry> dirEntry = find(path, name);
+      if (dirEntry.isEmpty())
         names.apply(
-            Map.of(nameKey(directory(path), name), new Node(ids.getAsLong(), true).encode()));
-      else if (!node.get().isDirectory()) throw new NotDirectoryException(describe(path, name));
+            Map.of(nameKey(directory(path), name), new DirEntry(ids.getAsLong(), true).encode()));
+      else if (!dirEntry.get().isDirectory()) throw new NotDirectoryException(describe(path, name));
     }
   }
 
   /** Opens a file; the caller must {@link #release} it. Empty if the file has been deleted. */
   private Optional<PoolFile> open(long file) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (!opened.containsKey(file)) {
         Optional<Inode> inode = inode(file);
         if (inode.isEmpty()) return Optional.empty();
-        opened.put(file, new Opened(new PoolFile(file, inode.get(), this, parts)));
+        opened.put(file, new OpenFile(new PoolFile(file, inode.get(), this, context)));
       }
       opened.get(file).users.incrementAndGet();
       return Optional.of(opened.get(file).file);
@@ -214,41 +214,41 @@ final class FileTree {
   }
 
   PoolFile open(List<String> path, String name) throws IOException {
-    try (var _ = lock.hold()) {
-      Node node = require(path, name);
-      if (node.isDirectory()) throw new IOException(describe(path, name) + " is a directory");
-      return open(node.id()).orElseThrow();
+    try (var _ = lock.acquire()) {
+      DirEntry dirEntry = require(path, name);
+      if (dirEntry.isDirectory()) throw new IOException(describe(path, name) + " is a directory");
+      return open(dirEntry.id()).orElseThrow();
     }
   }
 
   PoolFile openOrCreate(List<String> path, String name) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return find(path, name).isPresent() ? open(path, name) : create(path, name, 0);
     }
   }
 
   /** Creates and opens a file of zeroes, replacing any file with that name. */
   PoolFile create(List<String> path, String name, long sizeBytes) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       long file = ids.getAsLong();
-      Inode inode = sizeBytes == 0 ? Inode.small(new byte[0]) : place(file, sizeBytes);
-      bind(path, name, new Node(file, false), Map.of(inodeKey(file), inode.encode()));
-      census.replace(Optional.empty(), Optional.of(inode));
+      Inode inode = sizeBytes == 0 ? Inode.small(new byte[0]) : chooseDisks(file, sizeBytes);
+      bind(path, name, new DirEntry(file, false), Map.of(inodeKey(file), inode.encode()));
+      shardCounts.replace(Optional.empty(), Optional.of(inode));
       return open(file).orElseThrow();
     }
   }
 
   /** Chooses the disks for a new file: those with the most room, and missing ones only in need. */
-  Inode place(long file, long sizeBytes) {
+  Inode chooseDisks(long file, long sizeBytes) {
     List<Integer> chosen =
-        parts.disks().all().stream()
-            .filter(disk -> disk.status != Label.Status.FAILED)
-            .map(Candidate::of)
+        context.disks().all().stream()
+            .filter(disk -> disk.status != DiskLabel.Status.FAILED)
+            .map(DiskCandidate::of)
             .sorted()
-            .map(Candidate::id)
-            .limit(parts.disks().scheme().shards())
+            .map(DiskCandidate::id)
+            .limit(context.disks().scheme().shardCount())
             .collect(Collectors.toCollection(ArrayList::new));
-    while (chosen.size() < parts.disks().scheme().shards()) chosen.add(Disk.NONE);
+    while (chosen.size() < context.disks().scheme().shardCount()) chosen.add(PoolDisk.NONE);
     // Reads use only data shards, so these must not always be on the same disks.
     Collections.sort(chosen);
     Collections.rotate(chosen, (int) (file % chosen.size()));
@@ -256,14 +256,15 @@ final class FileTree {
   }
 
   /** A disk's merits at one moment, so that they do not change while disks are sorted. */
-  private record Candidate(int id, int rank, long usableBytes) implements Comparable<Candidate> {
-    static Candidate of(Disk disk) {
+  private record DiskCandidate(int id, int rank, long usableBytes)
+      implements Comparable<DiskCandidate> {
+    static DiskCandidate of(PoolDisk disk) {
       int rank = disk.isWritable() ? 0 : disk.isPresent() ? 1 : 2;
-      return new Candidate(disk.id, rank, disk.space.usableBytes());
+      return new DiskCandidate(disk.id, rank, disk.space.usableBytes());
     }
 
     @Override
-    public int compareTo(Candidate other) {
+    public int compareTo(DiskCandidate other) {
       return rank != other.rank()
           ? rank - other.rank()
           : Long.compare(other.usableBytes(), usableBytes);
@@ -271,22 +272,22 @@ final class FileTree {
   }
 
   void rename(List<String> path, String from, String to) throws IOException {
-    try (var _ = lock.hold()) {
-      Node node = require(path, from);
+    try (var _ = lock.acquire()) {
+      DirEntry dirEntry = require(path, from);
       if (from.equals(to)) return;
-      bind(path, to, node, Map.of(nameKey(directory(path), from), NameStore.DELETED));
-      if (node.isDirectory()) directories.clear();
+      bind(path, to, dirEntry, Map.of(nameKey(directory(path), from), NameStore.DELETED));
+      if (dirEntry.isDirectory()) directories.clear();
     }
   }
 
   /** Gives a name to a node, deletes the file that had it, and makes other changes, atomically. */
-  private void bind(List<String> path, String name, Node node, Map<String, byte[]> others)
+  private void bind(List<String> path, String name, DirEntry dirEntry, Map<String, byte[]> others)
       throws IOException {
-    Optional<Node> former = find(path, name);
-    if (former.filter(Node::isDirectory).isPresent())
+    Optional<DirEntry> former = find(path, name);
+    if (former.filter(DirEntry::isDirectory).isPresent())
       throw new FileAlreadyExistsException(describe(path, name), null, "it is a directory");
     Map<String, byte[]> changes = new TreeMap<>(others);
-    changes.put(nameKey(directory(path), name), node.encode());
+    changes.put(nameKey(directory(path), name), dirEntry.encode());
     if (former.isPresent()) deleteFile(former.get().id(), changes);
     else names.apply(changes);
   }
@@ -296,7 +297,7 @@ final class FileTree {
     Map<String, byte[]> changes = new TreeMap<>(others);
     changes.put(inodeKey(file), NameStore.DELETED);
     names.apply(changes);
-    census.replace(inode, Optional.empty());
+    shardCounts.replace(inode, Optional.empty());
     if (opened.containsKey(file)) opened.get(file).deleted = true;
     else if (!inode.orElseThrow().isSmall()) garbage.add(file);
   }
@@ -309,20 +310,20 @@ final class FileTree {
           !part.isEmpty();
           part = namesAfter(inner, part.lastKey()))
         for (String child : part.keySet()) delete(inner, child);
-    if (garbage.size() >= GARBAGE_MAX) collect();
+    if (garbage.size() >= GARBAGE_MAX) collectGarbage();
   }
 
   /** Returns false, and deletes nothing, for a directory that has content. */
   private boolean deleteIfEmpty(List<String> path, String name) throws IOException {
-    try (var _ = lock.hold()) {
-      Optional<Node> node = find(path, name);
-      if (node.isEmpty()) return true;
+    try (var _ = lock.acquire()) {
+      Optional<DirEntry> dirEntry = find(path, name);
+      if (dirEntry.isEmpty()) return true;
       Map<String, byte[]> change = Map.of(nameKey(directory(path), name), NameStore.DELETED);
-      if (!node.get().isDirectory()) {
-        deleteFile(node.get().id(), change);
+      if (!dirEntry.get().isDirectory()) {
+        deleteFile(dirEntry.get().id(), change);
         return true;
       }
-      if (!namesAfter(node.get().id(), "").isEmpty()) return false;
+      if (!namesAfter(dirEntry.get().id(), "").isEmpty()) return false;
       names.apply(change);
       directories.clear();
       return true;
@@ -331,25 +332,26 @@ final class FileTree {
 
   /** Records an open file's new inode, unless the file has been deleted. */
   void save(long file, Inode inode) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (opened.get(file).deleted) return;
       Optional<Inode> before = inode(file);
       names.apply(Map.of(inodeKey(file), inode.encode()));
-      census.replace(before, Optional.of(inode));
+      shardCounts.replace(before, Optional.of(inode));
     }
   }
 
   /** Work on an open file. */
-  interface Use<T, E extends Exception> {
-    T with(PoolFile file) throws IOException, E;
+  interface FileAction<T, E extends Exception> {
+    T apply(PoolFile file) throws IOException, E;
   }
 
   /** Opens a file for the duration of some work. Empty if the file has been deleted. */
-  <T, E extends Exception> Optional<T> with(long id, Use<T, E> use) throws IOException, E {
+  <T, E extends Exception> Optional<T> withFile(long id, FileAction<T, E> action)
+      throws IOException, E {
     Optional<PoolFile> file = open(id);
     if (file.isEmpty()) return Optional.empty();
     try {
-      return Optional.of(use.with(file.get()));
+      return Optional.of(action.apply(file.get()));
     } finally {
       release(file.get());
     }
@@ -357,16 +359,16 @@ final class FileTree {
 
   /** Keeps a file open during a call, even if its handle is closed. False if it is too late. */
   boolean retain(PoolFile file) {
-    Opened entry = opened.get(file.id);
+    OpenFile entry = opened.get(file.id);
     return entry != null
         && entry.file.equals(file)
         && entry.users.getAndUpdate(users -> users > 0 ? users + 1 : 0) > 0;
   }
 
   void release(PoolFile file) {
-    Opened entry = opened.get(file.id);
+    OpenFile entry = opened.get(file.id);
     if (entry.users.getAndUpdate(users -> Math.max(1, users - 1)) > 1) return;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (entry.users.decrementAndGet() > 0) return;
       opened.remove(file.id);
       file.close();
@@ -375,7 +377,7 @@ final class FileTree {
   }
 
   boolean isDeleted(PoolFile file) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return opened.get(file.id).deleted;
     }
   }
@@ -388,13 +390,13 @@ final class FileTree {
   /**
    * Commits, and then removes the shards of deleted files. Returns whether anything had changed.
    */
-  boolean collect() throws IOException {
-    try (var _ = collecting.hold()) {
+  boolean collectGarbage() throws IOException {
+    try (var _ = collectLock.acquire()) {
       List<Long> files = List.copyOf(garbage);
       boolean changed = names.commit();
       // One file at a time, because a large file takes long to delete.
       for (long file : files) {
-        parts.disks().writeAll((link, scratch) -> Shard.delete(link, file));
+        context.disks().writeAll((handle, scratch) -> Shard.delete(handle, file));
         garbage.remove();
       }
       return changed || !files.isEmpty();
@@ -403,7 +405,7 @@ final class FileTree {
 
   /** Whether no file has, or will ever have, a shard in the folder of this id. */
   boolean isFolderUnused(long first) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return Stream.of(List.of(ids.getAsLong()), opened.keySet(), inodesFrom(first).keySet())
           .flatMap(Collection::stream)
           .noneMatch(file -> Shard.folderName(file).equals(Shard.name(first)));
@@ -411,8 +413,8 @@ final class FileTree {
   }
 
   /** Whether a shard file on this disk belongs to no file. Holds only after a commit. */
-  boolean isOrphan(long file, Disk disk) throws IOException {
-    try (var _ = lock.hold()) {
+  boolean isOrphan(long file, PoolDisk disk) throws IOException {
+    try (var _ = lock.acquire()) {
       return !opened.containsKey(file)
           && inode(file).filter(inode -> inode.disks().contains(disk.id)).isEmpty();
     }

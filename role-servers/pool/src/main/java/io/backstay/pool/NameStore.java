@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
 import io.backstay.seam.AppendFile;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,8 +24,8 @@ import java.util.function.Consumer;
  * of all files, and the content of small ones.
  *
  * <p>It is a log-structured merge tree, so that millions of files need little memory. Changes go to
- * memory and to a journal. A full journal becomes a {@link Table}, and tables of similar size are
- * merged. The label says which tables and which journal are in use. After a crash, the longest
+ * memory and to a journal. A full journal becomes a {@link SortedTable}, and tables of similar size
+ * are merged. The label says which tables and which journal are in use. After a crash, the longest
  * intact journal on a current disk is taken: it has every change that {@link #commit} acknowledged.
  */
 final class NameStore {
@@ -45,37 +45,37 @@ final class NameStore {
 
   private record PageKey(long table, long offset) {}
 
-  private final Disks disks;
+  private final DiskSet disks;
 
-  /** Held while tables are merged or copied. Taken before {@link #writing}. */
-  private final Guard upkeep = new Guard();
+  /** Held while tables are merged or copied. Taken before {@link #writeLock}. */
+  private final CloseableLock maintenanceLock = new CloseableLock();
 
   /** Held while the journal is written or replaced. Taken before {@link #lock}. */
-  private final Guard writing = new Guard();
+  private final CloseableLock writeLock = new CloseableLock();
 
-  private final Guard lock = new Guard();
-  private final TreeMap<String, byte[]> recent = new TreeMap<>();
+  private final CloseableLock lock = new CloseableLock();
+  private final TreeMap<String, byte[]> memtable = new TreeMap<>();
   private final LinkedHashMap<PageKey, ByteBuffer> cache = new LinkedHashMap<>(16, 0.75f, true);
-  private volatile List<Table> tables = List.of();
+  private volatile List<SortedTable> tables = List.of();
   private long journalId;
   private byte[] journal = new byte[0];
   private volatile int journalBytes;
   private int committedBytes;
 
   /** Loads the store from the present disks. Call {@link #checkpoint} before the first change. */
-  NameStore(Disks disks) throws IOException {
+  NameStore(DiskSet disks) throws IOException {
     this.disks = disks;
-    List<Table> loaded = new ArrayList<>();
-    for (Table.Ref ref : disks.label().tables()) loaded.add(Table.load(ref, disks));
+    List<SortedTable> loaded = new ArrayList<>();
+    for (SortedTable.Ref ref : disks.label().tables()) loaded.add(SortedTable.load(ref, disks));
     tables = List.copyOf(loaded);
     journalId = disks.label().journal();
     if (journalId != NO_JOURNAL) journal = longestJournal();
-    journalBytes = walk(journal, entry -> recent.put(entry.getKey(), entry.getValue()));
+    journalBytes = walk(journal, entry -> memtable.put(entry.getKey(), entry.getValue()));
   }
 
   private byte[] longestJournal() throws IOException {
     Optional<byte[]> longest = Optional.empty();
-    for (Disk disk : disks.present()) {
+    for (PoolDisk disk : disks.present()) {
       Optional<byte[]> found = journalOn(disk);
       if (found.isEmpty()) continue;
       byte[] intact = Arrays.copyOf(found.get(), walk(found.get(), entry -> {}));
@@ -84,11 +84,12 @@ final class NameStore {
     return longest.orElseThrow(() -> new IOException("no disk has the pool's " + journalName()));
   }
 
-  private Optional<byte[]> journalOn(Disk disk) throws IOException {
+  private Optional<byte[]> journalOn(PoolDisk disk) throws IOException {
     AtomicReference<byte[]> bytes = new AtomicReference<>();
     String name = journalName();
-    Disks.Io io = disks.io();
-    Disks.Call call = io.read(disk, (link, scratch) -> bytes.set(link.directory().read(name)));
+    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoCall call =
+        io.read(disk, (handle, scratch) -> bytes.set(handle.directory().read(name)));
     io.await();
     return call.succeeded() ? Optional.of(bytes.get()) : Optional.empty();
   }
@@ -99,9 +100,9 @@ final class NameStore {
   private int walk(byte[] bytes, Consumer<Map.Entry<String, byte[]>> visitor) {
     for (int at = 0; ; ) {
       ByteBuffer rest = ByteBuffer.wrap(bytes).slice(at, bytes.length - at);
-      Optional<ByteBuffer> record = Entries.intact(journalId, at, rest);
+      Optional<ByteBuffer> record = EntryBlockFormat.intactBlock(journalId, at, rest);
       if (record.isEmpty()) return at;
-      Entries.decode(record.get()).forEachRemaining(visitor);
+      EntryBlockFormat.decode(record.get()).forEachRemaining(visitor);
       at += record.get().limit();
     }
   }
@@ -112,13 +113,13 @@ final class NameStore {
 
   Optional<byte[]> get(String key) throws IOException {
     disks.requireRunning();
-    try (var _ = lock.hold()) {
-      Optional<byte[]> value = Optional.ofNullable(recent.get(key));
-      for (Iterator<Table> older = tables.iterator(); value.isEmpty() && older.hasNext(); )
+    try (var _ = lock.acquire()) {
+      Optional<byte[]> value = Optional.ofNullable(memtable.get(key));
+      for (Iterator<SortedTable> older = tables.iterator(); value.isEmpty() && older.hasNext(); )
         value =
             older
                 .next()
-                .from(key, this::cachedPage)
+                .scanFrom(key, this::cachedPage)
                 .next()
                 .filter(entry -> entry.getKey().equals(key))
                 .map(Map.Entry::getValue);
@@ -129,10 +130,10 @@ final class NameStore {
   /** The first entries whose keys are at least {@code from} and have the prefix. */
   List<Map.Entry<String, byte[]>> scan(String prefix, String from, int limit) throws IOException {
     disks.requireRunning();
-    try (var _ = lock.hold()) {
-      List<Table.Source> sources = new ArrayList<>(List.of(recentFrom(from)));
-      for (Table table : tables) sources.add(table.from(from, this::cachedPage));
-      Table.Source all = merged(sources);
+    try (var _ = lock.acquire()) {
+      List<SortedTable.EntryIterator> sources = new ArrayList<>(List.of(memtableFrom(from)));
+      for (SortedTable table : tables) sources.add(table.scanFrom(from, this::cachedPage));
+      SortedTable.EntryIterator all = merged(sources);
       List<Map.Entry<String, byte[]>> found = new ArrayList<>();
       while (found.size() < limit) {
         Optional<Map.Entry<String, byte[]>> entry = all.next();
@@ -147,34 +148,36 @@ final class NameStore {
    * Visits the values of all keys with the prefix. Every other use of the store waits meanwhile.
    */
   void forEach(String prefix, Consumer<byte[]> visitor) throws IOException {
-    try (var _ = lock.hold()) {
-      List<Table.Source> sources = new ArrayList<>(List.of(recentFrom(prefix)));
-      for (Table table : tables) sources.add(table.from(prefix, Table.readingAhead()));
-      Table.Source all = withoutDeleted(merged(sources));
+    try (var _ = lock.acquire()) {
+      List<SortedTable.EntryIterator> sources = new ArrayList<>(List.of(memtableFrom(prefix)));
+      for (SortedTable table : tables)
+        sources.add(table.scanFrom(prefix, SortedTable.readAheadPages()));
+      SortedTable.EntryIterator all = withoutDeleted(merged(sources));
       for (var entry = all.next();
           entry.isPresent() && entry.get().getKey().startsWith(prefix);
           entry = all.next()) visitor.accept(entry.get().getValue());
     }
   }
 
-  private Table.Source recentFrom(String key) {
-    Iterator<Map.Entry<String, byte[]>> entries = recent.tailMap(key).entrySet().iterator();
+  private SortedTable.EntryIterator memtableFrom(String key) {
+    Iterator<Map.Entry<String, byte[]>> entries = memtable.tailMap(key).entrySet().iterator();
     return () ->
         entries.hasNext() ? Optional.of(Map.Entry.copyOf(entries.next())) : Optional.empty();
   }
 
-  private ByteBuffer cachedPage(Table table, long offset) throws IOException {
+  private ByteBuffer cachedPage(SortedTable table, long offset) throws IOException {
     PageKey key = new PageKey(table.ref().id(), offset);
     ByteBuffer page = cache.get(key);
-    if (page == null) cache.put(key, page = table.page(offset));
+    if (page == null) cache.put(key, page = table.readPage(offset));
     if (cache.size() > CACHED_PAGES) cache.pollFirstEntry();
     return page;
   }
 
   /** Merges sources that are given newest first. Of equal keys, the newest wins. */
-  private static Table.Source merged(List<Table.Source> sources) throws IOException {
+  private static SortedTable.EntryIterator merged(List<SortedTable.EntryIterator> sources)
+      throws IOException {
     List<Optional<Map.Entry<String, byte[]>>> heads = new ArrayList<>();
-    for (Table.Source source : sources) heads.add(source.next());
+    for (SortedTable.EntryIterator entryIterator : sources) heads.add(entryIterator.next());
     return () -> {
       Optional<Map.Entry<String, byte[]>> least = Optional.empty();
       for (Optional<Map.Entry<String, byte[]>> head : heads)
@@ -196,19 +199,19 @@ final class NameStore {
     } catch (NoSpaceException e) {
       if (journalBytes > JOURNAL_BYTES_MAX) throw e;
     }
-    try (var _ = lock.hold()) {
-      byte[] record = Entries.encode(journalId, journalBytes, changes.entrySet());
+    try (var _ = lock.acquire()) {
+      byte[] record = EntryBlockFormat.encode(journalId, journalBytes, changes.entrySet());
       int end = journalBytes + record.length;
       if (end > journal.length) journal = Arrays.copyOf(journal, end + end / 2);
       System.arraycopy(record, 0, journal, journalBytes, record.length);
       journalBytes = end;
-      recent.putAll(changes);
+      memtable.putAll(changes);
     }
   }
 
   /** Makes all earlier changes durable on every present disk. Returns whether there were any. */
   boolean commit() throws IOException {
-    try (var _ = writing.hold()) {
+    try (var _ = writeLock.acquire()) {
       disks.requireRunning();
       int end = journalBytes;
       boolean changed = end > committedBytes;
@@ -220,12 +223,12 @@ final class NameStore {
   }
 
   /** Appends what a disk's journal lacks. A full disk may have left a part of a record. */
-  private Disks.Work completeJournal(int end) {
-    try (var _ = lock.hold()) {
+  private DiskSet.DiskTask completeJournal(int end) {
+    try (var _ = lock.acquire()) {
       byte[] bytes = journal;
       String name = journalName();
-      return (link, scratch) -> {
-        try (AppendFile file = link.directory().append(name)) {
+      return (handle, scratch) -> {
+        try (AppendFile file = handle.directory().openForAppend(name)) {
           int from = (int) Math.min(end, file.sizeBytes());
           file.append(ByteBuffer.wrap(bytes, from, end - from));
           file.sync();
@@ -236,14 +239,14 @@ final class NameStore {
 
   /** Moves the journal's changes to a table, and starts a new journal. */
   void checkpoint() throws IOException {
-    try (var _ = writing.hold();
-        var _ = lock.hold()) {
-      List<Table> next = new ArrayList<>(tables);
-      if (!recent.isEmpty()) next.addFirst(write(recentFrom("")));
+    try (var _ = writeLock.acquire();
+        var _ = lock.acquire()) {
+      List<SortedTable> next = new ArrayList<>(tables);
+      if (!memtable.isEmpty()) next.addFirst(write(memtableFrom("")));
       long nextJournal = newId();
-      disks.writeAll((link, scratch) -> {
-        link.directory().append(JOURNAL + HexFormat.of().toHexDigits(nextJournal)).close();
-        link.directory().sync();
+      disks.writeAll((handle, scratch) -> {
+        handle.directory().openForAppend(JOURNAL + HexFormat.of().toHexDigits(nextJournal)).close();
+        handle.directory().sync();
       });
       // Switch first. If the label fails, it may have reached some disks, and commit tries again.
       String oldJournal = journalName();
@@ -251,31 +254,32 @@ final class NameStore {
       journal = new byte[0];
       journalBytes = 0;
       committedBytes = 0;
-      recent.clear();
+      memtable.clear();
       use(next);
-      disks.writeAll((link, scratch) -> link.directory().delete(oldJournal));
+      disks.writeAll((handle, scratch) -> handle.directory().delete(oldJournal));
     }
   }
 
-  private Table write(Table.Source entries) throws IOException {
+  private SortedTable write(SortedTable.EntryIterator entries) throws IOException {
     long id = newId();
     try {
-      return Table.write(id, entries, disks);
+      return SortedTable.write(id, entries, disks);
     } catch (NoSpaceException e) {
-      disks.writeAll((link, scratch) -> link.directory().delete(new Table.Ref(id, 0).name()));
+      disks.writeAll(
+          (handle, scratch) -> handle.directory().delete(new SortedTable.Ref(id, 0).name()));
       throw e;
     }
   }
 
   private long newId() {
-    return disks.time().random().nextLong(NO_JOURNAL + 1, Long.MAX_VALUE);
+    return disks.env().random().nextLong(NO_JOURNAL + 1, Long.MAX_VALUE);
   }
 
-  private void use(List<Table> next) throws IOException {
-    try (var _ = lock.hold()) {
+  private void use(List<SortedTable> next) throws IOException {
+    try (var _ = lock.acquire()) {
       tables = List.copyOf(next);
     }
-    disks.nameFiles(tables.stream().map(Table::ref).toList(), journalId);
+    disks.setNameStoreFiles(tables.stream().map(SortedTable::ref).toList(), journalId);
     disks.publishChanges();
   }
 
@@ -284,20 +288,22 @@ final class NameStore {
    * number of tables grows only with the logarithm of their size.
    */
   void compact() throws IOException {
-    try (var _ = upkeep.hold()) {
-      List<Table> all = tables;
+    try (var _ = maintenanceLock.acquire()) {
+      List<SortedTable> all = tables;
       int count = 0;
       long bytes = 0;
       while (count < all.size() && (count == 0 || 2 * bytes >= all.get(count).ref().sizeBytes()))
         bytes += all.get(count++).ref().sizeBytes();
       if (count < 2) return;
-      for (Disk disk : disks.present()) if (disk.space.usableBytes() < 2 * bytes) return;
-      List<Table> parts = all.subList(0, count);
-      Table.Source source = merged(parts.stream().map(part -> part.from("", Table::page)).toList());
-      Table result = write(count == all.size() ? withoutDeleted(source) : source);
-      try (var _ = writing.hold()) {
-        disks.writeAll((link, scratch) -> link.directory().sync());
-        List<Table> next = new ArrayList<>(tables);
+      for (PoolDisk disk : disks.present()) if (disk.space.usableBytes() < 2 * bytes) return;
+      List<SortedTable> parts = all.subList(0, count);
+      SortedTable.EntryIterator entryIterator =
+          merged(parts.stream().map(part -> part.scanFrom("", SortedTable::readPage)).toList());
+      SortedTable result =
+          write(count == all.size() ? withoutDeleted(entryIterator) : entryIterator);
+      try (var _ = writeLock.acquire()) {
+        disks.writeAll((handle, scratch) -> handle.directory().sync());
+        List<SortedTable> next = new ArrayList<>(tables);
         next.set(next.indexOf(parts.getFirst()), result);
         next.removeAll(parts);
         use(next);
@@ -306,25 +312,25 @@ final class NameStore {
     }
   }
 
-  private static Table.Source withoutDeleted(Table.Source source) {
+  private static SortedTable.EntryIterator withoutDeleted(SortedTable.EntryIterator entryIterator) {
     return () -> {
-      Optional<Map.Entry<String, byte[]>> entry = source.next();
-      while (entry.isPresent() && entry.get().getValue().length == 0) entry = source.next();
+      Optional<Map.Entry<String, byte[]>> entry = entryIterator.next();
+      while (entry.isPresent() && entry.get().getValue().length == 0) entry = entryIterator.next();
       return entry;
     };
   }
 
   /** Deletes tables and journals that the label on every present disk has ceased to name. */
   void deleteUnused() throws IOException {
-    try (var _ = upkeep.hold();
-        var _ = writing.hold()) {
+    try (var _ = maintenanceLock.acquire();
+        var _ = writeLock.acquire()) {
       disks.publishChanges();
       Set<String> used = new HashSet<>(Set.of(journalName()));
-      for (Table table : tables) used.add(table.ref().name());
-      disks.writeAll((link, scratch) -> {
-        for (String name : link.directory().list())
-          if ((name.startsWith(Table.PREFIX) || name.startsWith(JOURNAL)) && !used.contains(name))
-            link.directory().delete(name);
+      for (SortedTable table : tables) used.add(table.ref().name());
+      disks.writeAll((handle, scratch) -> {
+        for (String name : handle.directory().list())
+          if ((name.startsWith(SortedTable.PREFIX) || name.startsWith(JOURNAL))
+              && !used.contains(name)) handle.directory().delete(name);
       });
     }
   }
@@ -333,57 +339,58 @@ final class NameStore {
    * Copies the store to a connected disk that is new or was away, and then makes it present. Its
    * label changes last, so until then its own older state stays readable.
    */
-  void admit(Disk disk) throws IOException {
-    try (var _ = upkeep.hold()) {
-      List<Table> copied = tables;
-      for (Table table : copied) table.copyTo(disk);
-      try (var _ = writing.hold()) {
-        for (Table table : tables) if (!copied.contains(table)) table.copyTo(disk);
+  void admitDisk(PoolDisk disk) throws IOException {
+    try (var _ = maintenanceLock.acquire()) {
+      List<SortedTable> copied = tables;
+      for (SortedTable table : copied) table.copyTo(disk);
+      try (var _ = writeLock.acquire()) {
+        for (SortedTable table : tables) if (!copied.contains(table)) table.copyTo(disk);
         byte[] bytes;
-        try (var _ = lock.hold()) {
+        try (var _ = lock.acquire()) {
           bytes = Arrays.copyOf(journal, journalBytes);
         }
         String name = journalName();
-        Disks.Io io = disks.io();
-        Disks.Call call = io.write(disk, (link, scratch) -> link.directory().publish(name, bytes));
+        DiskSet.IoBatch io = disks.newIo();
+        DiskSet.IoCall call =
+            io.write(disk, (handle, scratch) -> handle.directory().writeAtomically(name, bytes));
         io.await();
         if (!call.succeeded()) throw new IOException(disk.detail);
-        disks.enter(disk);
+        disks.markPresent(disk);
       }
     }
   }
 
-  /** See {@link Table#mend}. */
-  void mend() throws IOException {
-    try (var _ = upkeep.hold()) {
-      for (Table table : tables) table.mend();
+  /** See {@link SortedTable#repair}. */
+  void repair() throws IOException {
+    try (var _ = maintenanceLock.acquire()) {
+      for (SortedTable table : tables) table.repair();
     }
   }
 
   /** Reads every copy of the store and of the label. Returns the number that had to be replaced. */
   int scrub() throws IOException {
     int damaged = 0;
-    try (var _ = upkeep.hold()) {
-      for (Table table : tables) damaged += table.scrub();
-      try (var _ = writing.hold()) {
-        for (Disk disk : disks.present()) if (!hasIntactJournalAndLabel(disk)) damaged++;
+    try (var _ = maintenanceLock.acquire()) {
+      for (SortedTable table : tables) damaged += table.scrub();
+      try (var _ = writeLock.acquire()) {
+        for (PoolDisk disk : disks.present()) if (!hasIntactJournalAndLabel(disk)) damaged++;
         checkpoint();
       }
     }
     return damaged;
   }
 
-  private boolean hasIntactJournalAndLabel(Disk disk) throws IOException {
+  private boolean hasIntactJournalAndLabel(PoolDisk disk) throws IOException {
     Optional<byte[]> bytes = journalOn(disk);
     if (bytes.isEmpty()) return !disk.isPresent();
     boolean isComplete = walk(bytes.get(), entry -> {}) >= committedBytes;
-    Disks.Io io = disks.io();
-    Disks.Call call =
+    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoCall call =
         io.read(
             disk,
-            (link, scratch) -> {
+            (handle, scratch) -> {
               if (!isComplete) throw new IOException("its journal of names is damaged");
-              if (!Label.isIntact(link.directory()))
+              if (!DiskLabel.isIntact(handle.directory()))
                 throw new IOException("a copy of its label is damaged");
             });
     io.await();

@@ -1,9 +1,9 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Delays;
+import io.backstay.seam.Env;
 import io.backstay.seam.ErasureCode;
-import io.backstay.seam.Time;
-import io.backstay.wire.PoolFacts;
+import io.backstay.seam.ExponentialBackoff;
+import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /** A pool that has enough disks: its recovery after a start, and the watch over its disks. */
 final class OpenPool {
-  private static final Duration LABEL_EVERY = Duration.ofMinutes(1);
+  private static final Duration LABEL_INTERVAL = Duration.ofMinutes(1);
 
   /** A disk that keeps failing soon after its return waits twice as long each time, up to this. */
   private static final Duration RETURN_DELAY_MAX = Duration.ofMinutes(30);
@@ -34,19 +34,19 @@ final class OpenPool {
   private static final Logger LOG = LoggerFactory.getLogger(OpenPool.class);
 
   /** A disk's last attempt to return. */
-  private record Attempt(long nanos, long errors, Duration delay) {}
+  private record RejoinAttempt(long nanos, long errors, Duration delay) {}
 
-  private final MountPoints points;
-  private final Time time;
-  private final Disks disks;
-  private final PoolParts parts;
+  private final MountPointRegistry mountPoints;
+  private final Env env;
+  private final DiskSet disks;
+  private final PoolContext context;
   private final FileTree tree;
-  private final Repairer repairer;
-  private final Room room;
-  private final Set<Disk> unswept = new CopyOnWriteArraySet<>();
-  private final Map<Integer, Attempt> attempts = new HashMap<>();
-  private final Set<Disk> refused = new HashSet<>();
-  private volatile List<String> initialized = List.of();
+  private final ShardRepairer repairer;
+  private final PoolCapacity capacity;
+  private final Set<PoolDisk> unswept = new CopyOnWriteArraySet<>();
+  private final Map<Integer, RejoinAttempt> attempts = new HashMap<>();
+  private final Set<PoolDisk> refused = new HashSet<>();
+  private volatile List<String> initializedPaths = List.of();
   private long labelledNanos;
   private boolean changedSinceLabel;
 
@@ -54,71 +54,77 @@ final class OpenPool {
    * Opens the pool. The order matters: absent disks must have been outranked by two new labels
    * before anything changes, and an interrupted overwrite must be completed before any other.
    */
-  OpenPool(Assembly assembly, MountPoints points, ErasureCode code, Time time, Runnable halted)
+  OpenPool(
+      DiskScanResult scanResult,
+      MountPointRegistry mountPoints,
+      ErasureCode code,
+      Env env,
+      Runnable halted)
       throws IOException {
-    this.points = points;
-    this.time = time;
+    this.mountPoints = mountPoints;
+    this.env = env;
     AtomicBoolean isOpen = new AtomicBoolean();
     this.disks =
-        new Disks(
-            assembly.newest().orElseThrow(),
-            time,
+        new DiskSet(
+            scanResult.newest().orElseThrow(),
+            env,
             () -> {
               if (isOpen.get()) halted.run();
             });
-    for (Label.Member member : assembly.members())
-      if (member.current() && assembly.of(member).isPresent()) {
-        disks.get(member.id()).connect(points.connect(assembly.of(member).get()));
-        disks.enter(disks.get(member.id()));
+    for (DiskLabel.Member member : scanResult.members())
+      if (member.current() && scanResult.locate(member).isPresent()) {
+        disks.get(member.id()).connect(mountPoints.connect(scanResult.locate(member).get()));
+        disks.markPresent(disks.get(member.id()));
       }
     NameStore names = new NameStore(disks);
-    Batches batches = new Batches(disks.scheme(), code);
+    StripeBatchPool batches = new StripeBatchPool(disks.scheme(), code);
     AtomicLong writes = new AtomicLong();
     OverwriteJournal overwrites = new OverwriteJournal(disks, batches, writes::incrementAndGet);
-    this.parts =
-        new PoolParts(disks, names, batches, overwrites, writes::incrementAndGet, new AtomicLong());
-    for (Label.Member member : assembly.members())
-      if (!member.current() && assembly.of(member).isPresent())
-        tryToAdmit(disks.get(member.id()), assembly.of(member).get());
+    this.context =
+        new PoolContext(
+            disks, names, batches, overwrites, writes::incrementAndGet, new AtomicLong());
+    for (DiskLabel.Member member : scanResult.members())
+      if (!member.current() && scanResult.locate(member).isPresent())
+        tryToAdmit(disks.get(member.id()), scanResult.locate(member).get());
     disks.requireEnough();
 
-    disks.publish();
+    disks.publishLabel();
     names.checkpoint();
-    disks.publish();
+    disks.publishLabel();
     names.deleteUnused();
     disks.probe();
 
     // Each start has an epoch of its own, so ids and numbers that begin with it are new.
     writes.set(disks.label().epoch() << Integer.SIZE);
-    this.tree = new FileTree(parts, new AtomicLong(writes.get())::incrementAndGet);
+    this.tree = new FileTree(context, new AtomicLong(writes.get())::incrementAndGet);
     replayOverwrites();
-    this.repairer = new Repairer(parts, tree);
-    this.room = new Room(disks, tree);
+    this.repairer = new ShardRepairer(context, tree);
+    this.capacity = new PoolCapacity(disks, tree);
     unswept.addAll(disks.present());
-    labelledNanos = time.nanos();
-    describeAbsent(assembly.sightings());
+    labelledNanos = env.nanoTime();
+    describeAbsent(scanResult.probes());
     isOpen.set(true);
     disks.requireRunning();
   }
 
   private void replayOverwrites() throws IOException {
-    Map<Disk, OverwriteJournal.Header> headers = parts.overwrites().unfinished();
+    Map<PoolDisk, OverwriteJournal.Header> headers = context.overwrites().unfinishedBatch();
     if (!headers.isEmpty())
-      tree.with(
+      tree.withFile(
           headers.values().iterator().next().file(),
           file -> {
             if (file.shards().isPresent())
-              parts.overwrites().replay(headers, file.shards().get(), file::commitMarks);
+              context.overwrites().replay(headers, file.shards().get(), file::commitMarks);
             return file;
           });
-    disks.writeAll(parts.overwrites()::prepare);
+    disks.writeAll(context.overwrites()::prepare);
   }
 
-  PoolParts parts() {
-    return parts;
+  PoolContext context() {
+    return context;
   }
 
-  Disks disks() {
+  DiskSet disks() {
     return disks;
   }
 
@@ -126,26 +132,27 @@ final class OpenPool {
     return tree;
   }
 
-  Repairer repairer() {
+  ShardRepairer repairer() {
     return repairer;
   }
 
   /** The mount points of the disks that wait to be added. */
-  List<String> initialized() {
-    return initialized;
+  List<String> initializedPaths() {
+    return initializedPaths;
   }
 
-  Room room() {
-    return room;
+  PoolCapacity capacity() {
+    return capacity;
   }
 
   /** Gives a disk the names and an empty journal, and makes it present. */
-  void admit(Disk disk, MountPoints.Sighting seen) throws IOException {
-    Link link = points.connect(seen);
+  void admitDisk(PoolDisk disk, MountPointRegistry.MountProbe seen) throws IOException {
+    DiskHandle handle = mountPoints.connect(seen);
     try {
-      Round.run(seen.lane(), time, scratch -> parts.overwrites().prepare(link, scratch));
-      disk.connect(link);
-      parts.names().admit(disk);
+      DiskFanOut.run(
+          seen.executor(), env, scratch -> context.overwrites().prepare(handle, scratch));
+      disk.connect(handle);
+      context.names().admitDisk(disk);
     } catch (IOException e) {
       disk.disconnect(e.getMessage());
       throw e;
@@ -154,9 +161,9 @@ final class OpenPool {
     unswept.add(disk);
   }
 
-  private boolean tryToAdmit(Disk disk, MountPoints.Sighting seen) {
+  private boolean tryToAdmit(PoolDisk disk, MountPointRegistry.MountProbe seen) {
     try {
-      admit(disk, seen);
+      admitDisk(disk, seen);
       return true;
     } catch (IOException e) {
       disk.disconnect(e.getMessage());
@@ -167,7 +174,7 @@ final class OpenPool {
   }
 
   /** After a disk has joined or left: makes that durable, and lets the repair reconsider. */
-  void disksChanged() throws IOException {
+  void onDisksChanged() throws IOException {
     disks.publishChanges();
     disks.probe();
     tree.openShards().forEach(ShardSet::closeAbsent);
@@ -175,89 +182,93 @@ final class OpenPool {
   }
 
   /** Notices disks that have gone, and frees the space of deleted files. Called every second. */
-  void tend() throws IOException {
+  void probeAndCollect() throws IOException {
     disks.probe();
     tree.openShards().forEach(ShardSet::closeAbsent);
-    changedSinceLabel |= tree.collect();
+    changedSinceLabel |= tree.collectGarbage();
     // A new epoch exposes a disk that is rolled back later. It also stores the error counts.
     boolean counted = disks.present().stream().allMatch(disks::isLabelledWithItsErrors);
-    if (counted && (!changedSinceLabel || time.nanos() - labelledNanos < LABEL_EVERY.toNanos()))
+    if (counted
+        && (!changedSinceLabel || env.nanoTime() - labelledNanos < LABEL_INTERVAL.toNanos()))
       return;
-    disks.publish();
+    disks.publishLabel();
     changedSinceLabel = false;
-    labelledNanos = time.nanos();
+    labelledNanos = env.nanoTime();
   }
 
   /** Takes back disks that have returned, and lets go of those that hold nothing any more. */
-  void watchMembers() throws IOException {
-    List<String> unused = new ArrayList<>(points.paths());
+  void reconcileMembers() throws IOException {
+    List<String> unused = new ArrayList<>(mountPoints.paths());
     disks.present().forEach(disk -> unused.remove(disk.path));
-    List<MountPoints.Sighting> sightings = points.look(unused);
-    describeAbsent(sightings);
-    for (MountPoints.Sighting seen : sightings) {
-      if (seen.objection(disks.currentLabel()).isPresent()) continue;
-      Disk disk = disks.get(seen.label().orElseThrow().disk());
-      if (disk.isMissing() && isTimeToReturn(disk) && tryToAdmit(disk, seen)) disksChanged();
+    List<MountPointRegistry.MountProbe> probes = mountPoints.probe(unused);
+    describeAbsent(probes);
+    for (MountPointRegistry.MountProbe seen : probes) {
+      if (seen.rejectionReason(disks.currentLabel()).isPresent()) continue;
+      PoolDisk disk = disks.get(seen.label().orElseThrow().disk());
+      if (disk.isMissing() && isTimeToReturn(disk) && tryToAdmit(disk, seen)) onDisksChanged();
     }
-    for (Disk disk : disks.all())
-      if (disk.status != Label.Status.ACTIVE && tree.census().shardsOn(disk) == 0) retire(disk);
+    for (PoolDisk disk : disks.all())
+      if (disk.status != DiskLabel.Status.ACTIVE && tree.shardCounts().shardsOn(disk) == 0)
+        retire(disk);
   }
 
-  private void retire(Disk disk) throws IOException {
+  private void retire(PoolDisk disk) throws IOException {
     if (tree.openShards().stream()
         .anyMatch(shards -> shards.diskIds().contains(disk.id) && disk.isPresent())) return;
-    if (disk.isPresent() && disks.present().size() <= disks.scheme().shards()) return;
+    if (disk.isPresent() && disks.present().size() <= disks.scheme().shardCount()) return;
     // The disk goes only when it is durable that no file needs it.
-    parts.names().commit();
-    disks.giveUp(disk, "it was drained");
-    disks.forget(disk);
+    context.names().commit();
+    disks.markFailed(disk, "it was drained");
+    disks.remove(disk);
     disks.publishChanges();
     LOG.info("{} has left the pool", disk.path);
   }
 
-  private boolean isTimeToReturn(Disk disk) {
-    Attempt last =
-        attempts.getOrDefault(disk.id, new Attempt(time.nanos(), disk.errors(), Duration.ZERO));
+  private boolean isTimeToReturn(PoolDisk disk) {
+    RejoinAttempt last =
+        attempts.getOrDefault(
+            disk.id, new RejoinAttempt(env.nanoTime(), disk.errors(), Duration.ZERO));
     boolean hasNewErrors = disk.errors() > last.errors();
     boolean failedAgain = hasNewErrors || refused.contains(disk);
-    Duration since = Duration.ofNanos(time.nanos() - last.nanos());
+    Duration since = Duration.ofNanos(env.nanoTime() - last.nanos());
     if (failedAgain && since.compareTo(last.delay()) < 0) return false;
     Duration max = hasNewErrors ? RETURN_DELAY_MAX : REFUSED_DELAY_MAX;
-    Duration next = failedAgain ? Delays.longer(last.delay(), max) : Duration.ofSeconds(2);
+    Duration next =
+        failedAgain ? ExponentialBackoff.nextDelay(last.delay(), max) : Duration.ofSeconds(2);
     refused.remove(disk);
-    attempts.put(disk.id, new Attempt(time.nanos(), disk.errors(), next));
+    attempts.put(disk.id, new RejoinAttempt(env.nanoTime(), disk.errors(), next));
     return true;
   }
 
-  private void describeAbsent(List<MountPoints.Sighting> sightings) {
-    initialized =
-        sightings.stream()
+  private void describeAbsent(List<MountPointRegistry.MountProbe> probes) {
+    initializedPaths =
+        probes.stream()
             .filter(seen -> seen.isInitializedFor(disks.label().pool()))
-            .map(MountPoints.Sighting::path)
+            .map(MountPointRegistry.MountProbe::path)
             .toList();
-    for (Disk disk : disks.missing()) {
-      for (MountPoints.Sighting seen : sightings)
+    for (PoolDisk disk : disks.missing()) {
+      for (MountPointRegistry.MountProbe seen : probes)
         if (seen.path().equals(disk.path))
-          seen.objection(disks.currentLabel()).ifPresent(reason -> disk.detail = reason);
+          seen.rejectionReason(disks.currentLabel()).ifPresent(reason -> disk.detail = reason);
       if (disks.present().stream()
           .anyMatch(other -> other.id != disk.id && other.path.equals(disk.path)))
-        disk.detail = MountPoints.TAKEN;
+        disk.detail = MountPointRegistry.TAKEN;
     }
   }
 
   /** Slow housekeeping: mends and merges tables, and reads SMART data. */
-  void keepUp() throws IOException {
-    parts.names().mend();
-    parts.names().compact();
-    for (Disk disk : disks.present()) disk.readSmartIfDue(points);
+  void runMaintenance() throws IOException {
+    context.names().repair();
+    context.names().compact();
+    for (PoolDisk disk : disks.present()) disk.readSmartIfDue(mountPoints);
   }
 
   /** Repairs, and deletes orphans on the disks that have not been swept since they appeared. */
   void repair() throws IOException, InterruptedException {
     try {
-      repairer.work();
+      repairer.repairPending();
     } finally {
-      for (Disk disk : List.copyOf(unswept)) {
+      for (PoolDisk disk : List.copyOf(unswept)) {
         unswept.remove(disk);
         repairer.deleteOrphans(disk);
       }
@@ -265,66 +276,66 @@ final class OpenPool {
   }
 
   /** Has the orphans of all disks deleted again. */
-  void sweep() {
+  void requestOrphanSweep() {
     unswept.addAll(disks.present());
   }
 
-  PoolFacts facts() {
-    PoolFacts.Repair repair = repairer.facts();
-    int tolerance = repairer.tolerance();
-    List<Disk> missing = disks.missing();
-    Optional<String> waiting = room.withoutRedundancy();
+  PoolInfo info() {
+    PoolInfo.RepairProgress repair = repairer.info();
+    int tolerance = repairer.failureTolerance();
+    List<PoolDisk> missing = disks.missing();
+    Optional<String> waiting = capacity.noRedundancyReason();
     Optional<String> degraded = Optional.empty();
     if (repair.lostFiles() > 0) degraded = Optional.of("some files have too few shards");
     else if (!missing.isEmpty())
-      degraded = Optional.of("disks are missing: " + Disks.paths(missing));
+      degraded = Optional.of("disks are missing: " + DiskSet.paths(missing));
     else if (tolerance < disks.scheme().parity())
       degraded =
           Optional.of(
               repair.queuedFiles() > 0
                   ? "shards are being rebuilt"
                   : "the pool needs another disk");
-    PoolFacts.State state = PoolFacts.State.HEALTHY;
-    if (disks.halted().isPresent()) state = PoolFacts.State.UNAVAILABLE;
-    else if (waiting.isPresent()) state = PoolFacts.State.RESTORE_ONLY;
-    else if (degraded.isPresent()) state = PoolFacts.State.DEGRADED;
+    PoolInfo.State state = PoolInfo.State.HEALTHY;
+    if (disks.haltReason().isPresent()) state = PoolInfo.State.UNAVAILABLE;
+    else if (waiting.isPresent()) state = PoolInfo.State.RESTORE_ONLY;
+    else if (degraded.isPresent()) state = PoolInfo.State.DEGRADED;
     String reason =
-        Stream.of(disks.halted(), waiting, degraded)
+        Stream.of(disks.haltReason(), waiting, degraded)
             .flatMap(Optional::stream)
             .findFirst()
             .orElse("");
-    return new PoolFacts(disks.scheme(), state, reason, tolerance, diskFacts(), repair);
+    return new PoolInfo(disks.scheme(), state, reason, tolerance, diskInfo(), repair);
   }
 
-  private List<PoolFacts.Disk> diskFacts() {
-    List<PoolFacts.Disk> lines = new ArrayList<>();
+  private List<PoolInfo.Disk> diskInfo() {
+    List<PoolInfo.Disk> lines = new ArrayList<>();
     List<String> used = disks.present().stream().map(disk -> disk.path).toList();
-    List<String> ready = initialized.stream().filter(path -> !used.contains(path)).toList();
-    for (Disk disk : disks.all()) {
-      if (disk.status == Label.Status.FAILED
+    List<String> ready = initializedPaths.stream().filter(path -> !used.contains(path)).toList();
+    for (PoolDisk disk : disks.all()) {
+      if (disk.status == DiskLabel.Status.FAILED
           && (used.contains(disk.path) || ready.contains(disk.path))) continue;
-      Disk.Space space = disk.space;
+      PoolDisk.Space space = disk.space;
       lines.add(
-          new PoolFacts.Disk(
+          new PoolInfo.Disk(
               disk.path,
               stateOf(disk),
-              tree.census().shardsOn(disk),
+              tree.shardCounts().shardsOn(disk),
               space.totalBytes() - space.usableBytes(),
               space.totalBytes(),
               disk.errors(),
-              disk.remark()));
+              disk.statusDetail()));
     }
     for (String path : ready)
-      lines.add(new PoolFacts.Disk(path, PoolFacts.DiskState.INITIALIZED, 0, 0, 0, 0, ""));
-    lines.sort(Comparator.comparing(PoolFacts.Disk::path));
+      lines.add(new PoolInfo.Disk(path, PoolInfo.DiskState.INITIALIZED, 0, 0, 0, 0, ""));
+    lines.sort(Comparator.comparing(PoolInfo.Disk::path));
     return lines;
   }
 
-  private PoolFacts.DiskState stateOf(Disk disk) {
-    if (disk.status == Label.Status.FAILED) return PoolFacts.DiskState.FAILED;
-    if (!disk.isPresent()) return PoolFacts.DiskState.MISSING;
-    if (disk.status == Label.Status.DRAINING) return PoolFacts.DiskState.DRAINING;
-    if (repairer.isRebuilding(disk)) return PoolFacts.DiskState.REBUILDING;
-    return disk.isSuspect() ? PoolFacts.DiskState.SUSPECT : PoolFacts.DiskState.HEALTHY;
+  private PoolInfo.DiskState stateOf(PoolDisk disk) {
+    if (disk.status == DiskLabel.Status.FAILED) return PoolInfo.DiskState.FAILED;
+    if (!disk.isPresent()) return PoolInfo.DiskState.MISSING;
+    if (disk.status == DiskLabel.Status.DRAINING) return PoolInfo.DiskState.DRAINING;
+    if (repairer.isRebuilding(disk)) return PoolInfo.DiskState.REBUILDING;
+    return disk.isSuspect() ? PoolInfo.DiskState.SUSPECT : PoolInfo.DiskState.HEALTHY;
   }
 }

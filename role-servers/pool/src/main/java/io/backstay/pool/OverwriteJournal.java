@@ -3,8 +3,8 @@ package io.backstay.pool;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -50,7 +50,7 @@ final class OverwriteJournal {
   private static final int BATCHES = 4;
 
   /** Makes the marks of stale shards durable. */
-  interface Marks {
+  interface StaleMarkCommitter {
     void commit() throws IOException;
   }
 
@@ -68,7 +68,7 @@ final class OverwriteJournal {
       page.putInt(position).putInt(stripes.size()).putLong(from).putLong(to);
       for (int i = 0; i < stripes.size(); i++)
         page.putLong(stripes.get(i)).putInt(checksums.get(i));
-      Units.zero(page);
+      UnitBuffer.zero(page);
       return page.putInt(0, checksum(page)).clear();
     }
 
@@ -96,15 +96,15 @@ final class OverwriteJournal {
     }
   }
 
-  private final Disks disks;
+  private final DiskSet disks;
   private final LongSupplier numbers;
-  private final Batch batch;
-  private final Guard lock = new Guard();
+  private final StripeBatch batch;
+  private final CloseableLock lock = new CloseableLock();
 
   /**
    * @param numbers gives each write a higher number than all before it
    */
-  OverwriteJournal(Disks disks, Batches batches, LongSupplier numbers) {
+  OverwriteJournal(DiskSet disks, StripeBatchPool batches, LongSupplier numbers) {
     this.disks = disks;
     this.numbers = numbers;
     this.batch = batches.create(BATCHES * batches.slots());
@@ -116,27 +116,27 @@ final class OverwriteJournal {
   }
 
   /** Gives a disk an empty journal, whose space is allocated. Call this in the disk's lane. */
-  void prepare(Link link, ByteBuffer scratch) throws IOException {
-    try (AppendFile file = link.directory().append(FILE)) {
-      long lacking = HEADER_BYTES + (long) slots() * Units.BYTES - file.sizeBytes();
+  void prepare(DiskHandle handle, ByteBuffer scratch) throws IOException {
+    try (AppendFile file = handle.directory().openForAppend(FILE)) {
+      long lacking = HEADER_BYTES + (long) slots() * UnitBuffer.BYTES - file.sizeBytes();
       if (lacking > 0) file.allocate(lacking);
     }
-    try (BlockDevice file = link.directory().openDevice(FILE)) {
+    try (BlockDevice file = handle.directory().openDevice(FILE)) {
       clear(file, scratch);
       file.flush();
     }
-    link.directory().sync();
+    handle.directory().sync();
   }
 
   private static void clear(BlockDevice file, ByteBuffer scratch) throws IOException {
-    Units.zero(scratch.slice(0, HEADER_BYTES));
+    UnitBuffer.zero(scratch.slice(0, HEADER_BYTES));
     file.write(0, scratch.slice(0, HEADER_BYTES));
   }
 
   /** Replaces whole stripes, durably. After a crash, each of them is entirely old or new. */
-  void overwrite(ShardSet shards, List<Map.Entry<Long, byte[]>> stripes, Marks marks)
+  void overwrite(ShardSet shards, List<Map.Entry<Long, byte[]>> stripes, StaleMarkCommitter marks)
       throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       int count = stripes.size();
       batch.fill(stripes);
       long number = numbers.getAsLong();
@@ -156,8 +156,8 @@ final class OverwriteJournal {
   }
 
   /** Turns stripes into holes, durably. */
-  void zero(ShardSet shards, long from, long to, Marks marks) throws IOException {
-    try (var _ = lock.hold()) {
+  void zero(ShardSet shards, long from, long to, StaleMarkCommitter marks) throws IOException {
+    try (var _ = lock.acquire()) {
       long number = numbers.getAsLong();
       append(
           shards,
@@ -168,38 +168,39 @@ final class OverwriteJournal {
 
   /** Every present disk gets a header, so that none keeps an older batch. */
   private void append(ShardSet shards, IntFunction<Header> headers) throws IOException {
-    shards.requireEnough(shards.present());
+    shards.requireEnough(shards.presentMask());
     List<Integer> placement = shards.diskIds();
-    Disks.Io io = disks.io();
-    Map<Integer, Disks.Call> calls = new HashMap<>();
-    for (Disk disk : disks.present()) {
+    DiskSet.IoBatch io = disks.newIo();
+    Map<Integer, DiskSet.IoCall> calls = new HashMap<>();
+    for (PoolDisk disk : disks.present()) {
       Header header = headers.apply(placement.indexOf(disk.id));
       ByteBuffer units =
           batch.units(Math.max(0, header.position())).slice(0, header.stripes().size());
-      Disks.Call call = io.write(disk, (link, scratch) -> write(link, scratch, header, units));
+      DiskSet.IoCall call =
+          io.write(disk, (handle, scratch) -> write(handle, scratch, header, units));
       if (header.position() != NO_POSITION) calls.put(header.position(), call);
     }
     int journaled = 0;
     try {
       io.await();
     } finally {
-      for (Map.Entry<Integer, Disks.Call> call : calls.entrySet()) {
-        if (call.getValue().isAbandoned()) batch.abandon(call.getKey());
+      for (Map.Entry<Integer, DiskSet.IoCall> call : calls.entrySet()) {
+        if (call.getValue().isAbandoned()) batch.abandonBuffers(call.getKey());
         if (call.getValue().succeeded()) journaled |= 1 << call.getKey();
       }
     }
     shards.requireEnough(journaled);
   }
 
-  private static void write(Link link, ByteBuffer scratch, Header header, ByteBuffer units)
+  private static void write(DiskHandle handle, ByteBuffer scratch, Header header, ByteBuffer units)
       throws IOException {
     // Once a stripe is half overwritten, there is no way back. So a full disk must refuse now.
     // The stripes may be holes, and each may need a new page of tags.
-    long needed = header.stripes().size() * (long) (Units.BYTES + HEADER_BYTES);
-    Directory directory = link.directory();
+    long needed = header.stripes().size() * (long) (UnitBuffer.BYTES + HEADER_BYTES);
+    Directory directory = handle.directory();
     long usable = directory.usableBytes();
-    if (usable < needed && usable + (directory.metadataBytes() - usable) / 4 < needed)
-      throw new NoSpaceException("the disk %s is full".formatted(link.lane().path()));
+    if (usable < needed && usable + (directory.usableMetadataBytes() - usable) / 4 < needed)
+      throw new NoSpaceException("the disk %s is full".formatted(handle.executor().path()));
     try (BlockDevice file = directory.openDevice(FILE)) {
       file.write(0, header.encode(scratch));
       if (units.hasRemaining()) file.write(HEADER_BYTES, units);
@@ -207,14 +208,15 @@ final class OverwriteJournal {
     }
   }
 
-  private interface InPlace {
-    ShardSet.Outcome run() throws IOException;
+  private interface InPlaceWrite {
+    ShardSet.WriteOutcome run() throws IOException;
   }
 
   /** If this fails, only the journal has the stripes. So the pool halts, and replays them later. */
-  private void finish(ShardSet shards, InPlace change, Marks marks) throws IOException {
+  private void finish(ShardSet shards, InPlaceWrite change, StaleMarkCommitter marks)
+      throws IOException {
     try {
-      ShardSet.Outcome outcome = change.run();
+      ShardSet.WriteOutcome outcome = change.run();
       shards.markStale(outcome.full());
       shards.requireEnough(outcome.done());
       shards.flush();
@@ -223,23 +225,24 @@ final class OverwriteJournal {
       disks.halt("an overwrite could not be completed: " + e.getMessage());
       throw e;
     }
-    disks.writeAll((link, scratch) -> {
-      try (BlockDevice file = link.directory().openDevice(FILE)) {
+    disks.writeAll((handle, scratch) -> {
+      try (BlockDevice file = handle.directory().openDevice(FILE)) {
         clear(file, scratch);
       }
     });
   }
 
   /** The newest batch in the journals, with each disk's header. Earlier ones were completed. */
-  Map<Disk, Header> unfinished() throws IOException {
-    Map<Disk, Header> found = new ConcurrentSkipListMap<>(Comparator.comparing(disk -> disk.id));
-    Disks.Io io = disks.io();
-    for (Disk disk : disks.present())
+  Map<PoolDisk, Header> unfinishedBatch() throws IOException {
+    Map<PoolDisk, Header> found =
+        new ConcurrentSkipListMap<>(Comparator.comparing(disk -> disk.id));
+    DiskSet.IoBatch io = disks.newIo();
+    for (PoolDisk disk : disks.present())
       io.read(
           disk,
-          (link, scratch) -> {
-            if (!link.directory().has(FILE)) return;
-            try (BlockDevice file = link.directory().openDevice(FILE)) {
+          (handle, scratch) -> {
+            if (!handle.directory().exists(FILE)) return;
+            try (BlockDevice file = handle.directory().openDevice(FILE)) {
               if (file.sizeBytes() < HEADER_BYTES) return;
               file.read(0, scratch.slice(0, HEADER_BYTES));
             }
@@ -252,10 +255,11 @@ final class OverwriteJournal {
   }
 
   /**
-   * Completes the {@link #unfinished} batch. If too few disks have one of its stripes, the crash
-   * came before anything was changed in place, and that stripe stays as it was.
+   * Completes the {@link #unfinishedBatch} batch. If too few disks have one of its stripes, the
+   * crash came before anything was changed in place, and that stripe stays as it was.
    */
-  void replay(Map<Disk, Header> headers, ShardSet shards, Marks marks) throws IOException {
+  void replay(Map<PoolDisk, Header> headers, ShardSet shards, StaleMarkCommitter marks)
+      throws IOException {
     Header any =
         Collections.max(headers.values(), Comparator.comparing(one -> one.stripes().size()));
     int count = any.stripes().size();
@@ -263,35 +267,35 @@ final class OverwriteJournal {
     if (count == 0) return;
     batch.begin(0);
     for (int slot = 0; slot < count; slot++) batch.stripes[slot] = any.stripes().get(slot);
-    for (Map.Entry<Disk, Header> one : headers.entrySet()) load(one.getKey(), one.getValue());
+    for (Map.Entry<PoolDisk, Header> one : headers.entrySet()) load(one.getKey(), one.getValue());
     int[] chosen = new int[count];
-    Arrays.setAll(chosen, slot -> batch.choose(slot, 0));
+    Arrays.setAll(chosen, slot -> batch.choosePositions(slot, 0));
     if (IntStream.of(chosen).allMatch(units -> units == 0)) return;
-    batch.decode(chosen, Batch.maskOfFirst(disks.scheme().data()));
+    batch.decode(chosen, StripeBatch.maskOfFirst(disks.scheme().data()));
     batch.encode(count, shards.file, any.number());
     IntPredicate complete = slot -> slot < count && chosen[slot] != 0;
     finish(shards, () -> shards.write(batch, shards.shards(), shard -> complete), marks);
   }
 
-  private void load(Disk disk, Header header) throws IOException {
+  private void load(PoolDisk disk, Header header) throws IOException {
     if (header.position() == NO_POSITION) return;
-    Units units = batch.units(header.position());
+    UnitBuffer units = batch.units(header.position());
     int count = header.stripes().size();
-    Disks.Io io = disks.io();
-    Disks.Call call =
+    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoCall call =
         io.read(
             disk,
-            (link, scratch) -> {
-              try (BlockDevice file = link.directory().openDevice(FILE)) {
+            (handle, scratch) -> {
+              try (BlockDevice file = handle.directory().openDevice(FILE)) {
                 file.read(HEADER_BYTES, units.slice(0, count));
               }
             });
     io.await();
-    if (call.isAbandoned()) batch.abandon(header.position());
+    if (call.isAbandoned()) batch.abandonBuffers(header.position());
     if (!call.succeeded()) return;
     batch.loaded |= 1 << header.position();
     for (int slot = 0; slot < count; slot++) {
-      units.numbers[slot] = header.number();
+      units.writeNumbers[slot] = header.number();
       units.checksums[slot] = header.checksums().get(slot);
       units.verify(slot, header.file(), header.position(), batch.stripes[slot]);
     }

@@ -3,7 +3,7 @@ package io.backstay.pool;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Inodes;
+import io.backstay.seam.InodeCounts;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -41,7 +41,7 @@ final class PoolDirectory implements Directory {
 
   @Override
   public Directory child(String name) throws IOException {
-    tree.makeDirectory(path, Directory.requireName(name));
+    tree.makeDirectory(path, Directory.requireValidName(name));
     return new PoolDirectory(pool, Stream.concat(path.stream(), Stream.of(name)).toList());
   }
 
@@ -61,8 +61,8 @@ final class PoolDirectory implements Directory {
   }
 
   @Override
-  public boolean has(String name) throws IOException {
-    return tree.find(path, Directory.requireName(name)).isPresent();
+  public boolean exists(String name) throws IOException {
+    return tree.find(path, Directory.requireValidName(name)).isPresent();
   }
 
   @Override
@@ -79,58 +79,58 @@ final class PoolDirectory implements Directory {
   }
 
   @Override
-  public AppendFile append(String name) throws IOException {
-    return new Handle(tree.openOrCreate(path, Directory.requireName(name)), name);
+  public AppendFile openForAppend(String name) throws IOException {
+    return new Handle(tree.openOrCreate(path, Directory.requireValidName(name)), name);
   }
 
   @Override
   public BlockDevice createDevice(String name, long sizeBytes) throws IOException {
-    return new Handle(tree.create(path, Directory.requireName(name), sizeBytes), name);
+    return new Handle(tree.create(path, Directory.requireValidName(name), sizeBytes), name);
   }
 
   @Override
   public BlockDevice openDevice(String name) throws IOException {
-    return new Handle(tree.open(path, Directory.requireName(name)), name);
+    return new Handle(tree.open(path, Directory.requireValidName(name)), name);
   }
 
   @Override
   public void rename(String from, String to) throws IOException {
-    tree.rename(path, Directory.requireName(from), Directory.requireName(to));
+    tree.rename(path, Directory.requireValidName(from), Directory.requireValidName(to));
   }
 
   @Override
   public void delete(String name) throws IOException {
-    tree.delete(path, Directory.requireName(name));
+    tree.delete(path, Directory.requireValidName(name));
   }
 
   @Override
   public void sync() throws IOException {
-    pool.parts().names().commit();
+    pool.context().names().commit();
   }
 
   @Override
   public long usableBytes() {
-    return pool.room().usableBytes();
+    return pool.capacity().usableBytes();
   }
 
   @Override
   public long totalBytes() {
-    return pool.room().totalBytes();
+    return pool.capacity().totalBytes();
   }
 
   @Override
-  public Optional<Inodes> inodes() {
-    return pool.room().inodes();
+  public Optional<InodeCounts> inodes() {
+    return pool.capacity().inodes();
   }
 
   @Override
-  public void requireRoom(long bytes) throws IOException {
-    pool.room().require(bytes);
+  public void requireSpace(long bytes) throws IOException {
+    pool.capacity().requireSpace(bytes);
   }
 
   @Override
-  public void whenFull(BooleanSupplier delete) {
-    pool.room().whenFull(delete);
+  public void onDiskFull(BooleanSupplier delete) {
+    pool.capacity().onFull(delete);
   }
 
   @Override
@@ -138,7 +138,7 @@ final class PoolDirectory implements Directory {
     return description();
   }
 
-  private interface Use {
+  private interface FileAction {
     void run() throws IOException;
   }
 
@@ -156,11 +156,11 @@ final class PoolDirectory implements Directory {
       this.sizeBytes = file.sizeBytes();
     }
 
-    private void use(Use use) throws IOException {
+    private void use(FileAction fileAction) throws IOException {
       if (closed.get() || !tree.retain(file)) throw new IOException(this + " is closed");
-      pool.repairer().noteUse();
+      pool.repairer().recordActivity();
       try {
-        use.run();
+        fileAction.run();
       } catch (NoSpaceException e) {
         throw e;
       } catch (IOException e) {
@@ -170,7 +170,7 @@ final class PoolDirectory implements Directory {
       }
     }
 
-    private void change(Use change) throws IOException {
+    private void change(FileAction change) throws IOException {
       changed = true;
       use(change);
     }
@@ -181,7 +181,7 @@ final class PoolDirectory implements Directory {
     }
 
     @Override
-    public long remeasure() {
+    public long refreshSize() {
       return sizeBytes = Math.max(sizeBytes, file.sizeBytes());
     }
 
@@ -192,7 +192,7 @@ final class PoolDirectory implements Directory {
 
     @Override
     public void extend(long newSizeBytes) throws IOException {
-      requireLonger(remeasure(), newSizeBytes);
+      requireNoShrink(refreshSize(), newSizeBytes);
       resize(newSizeBytes);
     }
 
@@ -220,7 +220,7 @@ final class PoolDirectory implements Directory {
     }
 
     @Override
-    public long nextData(long offset) throws IOException {
+    public long nextDataOffset(long offset) throws IOException {
       requireRange(offset, 0);
       AtomicLong next = new AtomicLong();
       use(() -> next.set(file.nextData(offset)));
@@ -232,14 +232,14 @@ final class PoolDirectory implements Directory {
       try {
         change(() -> file.append(content));
       } finally {
-        remeasure();
+        refreshSize();
       }
     }
 
     /** The pool cannot set space aside; each of its disks has a reserve of its own instead. */
     @Override
     public void allocate(long bytes) throws IOException {
-      requireRoom(bytes);
+      requireSpace(bytes);
       extend(sizeBytes() + bytes);
     }
 

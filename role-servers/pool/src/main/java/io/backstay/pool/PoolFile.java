@@ -38,7 +38,7 @@ final class PoolFile {
 
   private static final Logger LOG = LoggerFactory.getLogger(PoolFile.class);
 
-  private enum Reading {
+  private enum ReadOutcome {
     CLEAN,
     /** The data is right, but a unit needs repair. */
     RECOVERED,
@@ -46,14 +46,14 @@ final class PoolFile {
   }
 
   /** Work under the file's lock. */
-  interface Locked<T> {
+  interface LockedAction<T> {
     T run() throws IOException;
   }
 
   final long id;
 
   private final FileTree tree;
-  private final PoolParts parts;
+  private final PoolContext context;
   private final int stripeBytes;
   private final ReadWriteLock lock = new ReentrantReadWriteLock(true);
   private final TreeMap<Long, byte[]> pending = new TreeMap<>();
@@ -61,19 +61,19 @@ final class PoolFile {
   private byte[] content;
   private volatile Optional<ShardSet> striped;
   private long committedStripes;
-  private final AtomicLong overwrites = new AtomicLong();
+  private final AtomicLong overwriteCount = new AtomicLong();
   private Inode.Health health;
   private Inode saved;
 
-  PoolFile(long id, Inode inode, FileTree tree, PoolParts parts) {
+  PoolFile(long id, Inode inode, FileTree tree, PoolContext context) {
     this.id = id;
     this.tree = tree;
-    this.parts = parts;
-    this.stripeBytes = parts.batches().stripeBytes();
+    this.context = context;
+    this.stripeBytes = context.batches().stripeBytes();
     this.sizeBytes = inode.sizeBytes();
     this.content = inode.content().toArray();
     this.striped =
-        inode.isSmall() ? Optional.empty() : Optional.of(new ShardSet(id, inode, parts.disks()));
+        inode.isSmall() ? Optional.empty() : Optional.of(new ShardSet(id, inode, context.disks()));
     this.committedStripes = inode.stripes();
     this.health = inode.health();
     this.saved = inode;
@@ -88,18 +88,18 @@ final class PoolFile {
     return striped;
   }
 
-  <T> T exclusively(Locked<T> work) throws IOException {
-    return locked(lock.writeLock(), work);
+  <T> T withWriteLock(LockedAction<T> work) throws IOException {
+    return withLock(lock.writeLock(), work);
   }
 
-  private <T> T shared(Locked<T> work) throws IOException {
-    return locked(lock.readLock(), work);
+  private <T> T withReadLock(LockedAction<T> work) throws IOException {
+    return withLock(lock.readLock(), work);
   }
 
-  private <T> T locked(Lock held, Locked<T> work) throws IOException {
+  private <T> T withLock(Lock held, LockedAction<T> work) throws IOException {
     held.lock();
     try {
-      parts.disks().requireRunning();
+      context.disks().requireRunning();
       return work.run();
     } finally {
       held.unlock();
@@ -111,35 +111,38 @@ final class PoolFile {
     for (long at = offset; into.hasRemaining(); ) {
       long from = at;
       long stripe = at / stripeBytes;
-      int count = parts.batches().count(stripe, Math.ceilDiv(at + into.remaining(), stripeBytes));
+      int count =
+          context
+              .batches()
+              .stripesInNextBatch(stripe, Math.ceilDiv(at + into.remaining(), stripeBytes));
       int length = (int) Math.min(into.remaining(), (stripe + count) * stripeBytes - at);
       ByteBuffer part = into.slice(into.position(), length);
-      if (shared(() -> readBatch(from, part.clear())) != Reading.CLEAN)
-        exclusively(() -> repairAndRead(from, part.clear()));
+      if (withReadLock(() -> readBatch(from, part.clear())) != ReadOutcome.CLEAN)
+        withWriteLock(() -> repairAndRead(from, part.clear()));
       into.position(into.position() + length);
       at += length;
     }
   }
 
-  private Reading readBatch(long offset, ByteBuffer into) throws IOException {
+  private ReadOutcome readBatch(long offset, ByteBuffer into) throws IOException {
     if (striped.isEmpty()) {
       if (offset + into.remaining() > content.length)
         throw new IOException("the file was truncated");
       into.put(content, (int) offset, into.remaining());
-      return Reading.CLEAN;
+      return ReadOutcome.CLEAN;
     }
     ShardSet shards = striped.get();
     long first = offset / stripeBytes;
     long end = Math.ceilDiv(offset + into.remaining(), stripeBytes);
-    int stored = Math.clamp(shards.stripes() - first, 0, (int) (end - first));
-    int staleBefore = shards.stale();
-    return parts
+    int stored = Math.clamp(shards.stripeCount() - first, 0, (int) (end - first));
+    int staleBefore = shards.staleMask();
+    return context
         .batches()
-        .lend(
+        .withBatch(
             first,
             batch -> {
               int[] chosen = stored == 0 ? new int[0] : shards.read(batch, stored);
-              boolean clean = shards.stale() == staleBefore;
+              boolean clean = shards.staleMask() == staleBefore;
               for (int slot = 0; into.hasRemaining(); slot++) {
                 int start = slot == 0 ? (int) (offset % stripeBytes) : 0;
                 int length = Math.min(into.remaining(), stripeBytes - start);
@@ -147,30 +150,30 @@ final class PoolFile {
                 into.position(into.position() + length);
                 if (pending.containsKey(first + slot))
                   part.put(pending.get(first + slot), start, length);
-                else if (slot >= stored) Units.zero(part);
-                else if (chosen[slot] == 0) return Reading.LOST;
+                else if (slot >= stored) UnitBuffer.zero(part);
+                else if (chosen[slot] == 0) return ReadOutcome.LOST;
                 else batch.get(slot, start, part);
                 if (slot < stored)
-                  clean &= (batch.tried & shards.present() & ~staleBefore & ~chosen[slot]) == 0;
+                  clean &= (batch.tried & shards.presentMask() & ~staleBefore & ~chosen[slot]) == 0;
               }
-              return clean ? Reading.CLEAN : Reading.RECOVERED;
+              return clean ? ReadOutcome.CLEAN : ReadOutcome.RECOVERED;
             });
   }
 
-  private Reading repairAndRead(long offset, ByteBuffer into) throws IOException {
+  private ReadOutcome repairAndRead(long offset, ByteBuffer into) throws IOException {
     long first = offset / stripeBytes;
     long end = Math.ceilDiv(offset + into.remaining(), stripeBytes);
-    FileCheck check = FileCheck.repairing(this, parts);
+    ShardChecker check = ShardChecker.forRepair(this, context);
     try {
-      check.stripes(first, end);
-      check.conclude();
+      check.checkStripes(first, end);
+      check.finish();
     } catch (IOException e) {
       LOG.warn("file {} could not be repaired at {}: {}", Shard.name(id), offset, e.getMessage());
     }
-    Reading reading = readBatch(offset, into);
-    if (reading != Reading.LOST) return reading;
+    ReadOutcome reading = readBatch(offset, into);
+    if (reading != ReadOutcome.LOST) return reading;
     ShardSet shards = striped.orElseThrow();
-    shards.requireEnough(shards.present());
+    shards.requireEnough(shards.presentMask());
     throw new IOException(
         "too few intact shards are left for the data at offset %d; see: backstay disk status"
             .formatted(offset));
@@ -178,18 +181,18 @@ final class PoolFile {
 
   /** Writes the buffer, which must lie within the file. */
   void write(long offset, ByteBuffer from) throws IOException {
-    if (striped.isEmpty()) exclusively(this::stripe);
+    if (striped.isEmpty()) withWriteLock(this::ensureStriped);
     for (long at = offset; from.hasRemaining(); ) {
       long stripe = at / stripeBytes;
       int start = (int) (at % stripeBytes);
       int whole = start > 0 ? 0 : from.remaining() / stripeBytes;
-      int count = parts.batches().count(stripe, stripe + whole);
+      int count = context.batches().stripesInNextBatch(stripe, stripe + whole);
       int length = count * stripeBytes;
       ByteBuffer rest = from.slice();
-      if (count == 0 || !shared(() -> writeUncommitted(stripe, count, rest))) {
+      if (count == 0 || !withReadLock(() -> writeUncommitted(stripe, count, rest))) {
         length = Math.min(from.remaining(), stripeBytes - start);
         ByteBuffer part = from.slice(from.position(), length);
-        exclusively(() -> pendingStripe(stripe, start, part.remaining()).put(part));
+        withWriteLock(() -> pendingStripe(stripe, start, part.remaining()).put(part));
       }
       from.position(from.position() + length);
       at += length;
@@ -197,12 +200,12 @@ final class PoolFile {
   }
 
   /** Turns a small file into a striped one. The inode changes only at the next flush. */
-  private ShardSet stripe() throws IOException {
+  private ShardSet ensureStriped() throws IOException {
     if (striped.isPresent()) return striped.get();
-    striped = Optional.of(new ShardSet(id, tree.place(id, sizeBytes), parts.disks()));
+    striped = Optional.of(new ShardSet(id, tree.chooseDisks(id, sizeBytes), context.disks()));
     for (int at = 0; at < content.length; at += stripeBytes) {
       pending.put((long) at / stripeBytes, Arrays.copyOfRange(content, at, at + stripeBytes));
-      parts.pendingBytes().addAndGet(stripeBytes);
+      context.pendingBytes().addAndGet(stripeBytes);
     }
     content = new byte[0];
     return striped.get();
@@ -212,9 +215,9 @@ final class PoolFile {
   private boolean writeUncommitted(long stripe, int count, ByteBuffer from) throws IOException {
     if (stripe < committedStripes || !pending.subMap(stripe, stripe + count).isEmpty())
       return false;
-    return parts
+    return context
         .batches()
-        .lend(
+        .withBatch(
             stripe,
             batch -> {
               for (int slot = 0; slot < count; slot++) batch.put(slot, from);
@@ -222,11 +225,11 @@ final class PoolFile {
             });
   }
 
-  private boolean writeUncommitted(Batch batch, int count) throws IOException {
+  private boolean writeUncommitted(StripeBatch batch, int count) throws IOException {
     ShardSet shards = striped.orElseThrow();
-    shards.requireEnough(shards.present());
-    batch.encode(count, id, parts.writeNumbers().getAsLong());
-    ShardSet.Outcome outcome = shards.write(batch, count);
+    shards.requireEnough(shards.presentMask());
+    batch.encode(count, id, context.writeNumbers().getAsLong());
+    ShardSet.WriteOutcome outcome = shards.write(batch, count);
     if (outcome.full() != 0) {
       // A later flush may commit these stripes, so they must not stay half written.
       for (int slot = 0; slot < count; slot++)
@@ -240,62 +243,62 @@ final class PoolFile {
   /** A part of a stripe in memory, which the caller is about to change. */
   private ByteBuffer pendingStripe(long stripe, int start, int length) throws IOException {
     if (!pending.containsKey(stripe)) {
-      if (pending.size() >= parts.overwrites().slots()
-          || parts.pendingBytes().get() >= PENDING_BYTES_MAX) settle();
+      if (pending.size() >= context.overwrites().slots()
+          || context.pendingBytes().get() >= PENDING_BYTES_MAX) writePending();
       byte[] bytes = new byte[stripeBytes];
-      if (length < stripeBytes && stripe < striped.orElseThrow().stripes())
+      if (length < stripeBytes && stripe < striped.orElseThrow().stripeCount())
         read(stripe * stripeBytes, ByteBuffer.wrap(bytes));
       pending.put(stripe, bytes);
-      parts.pendingBytes().addAndGet(stripeBytes);
+      context.pendingBytes().addAndGet(stripeBytes);
     }
     return ByteBuffer.wrap(pending.get(stripe), start, length);
   }
 
   /** Writes the pending stripes to the disks. What fails stays pending. */
-  private void settle() throws IOException {
+  private void writePending() throws IOException {
     while (!pending.isEmpty()) {
       boolean committed = pending.firstKey() < committedStripes;
       List<Map.Entry<Long, byte[]>> next =
           (committed ? pending.headMap(committedStripes) : pending)
               .entrySet().stream()
-                  .limit(committed ? parts.overwrites().slots() : parts.batches().slots())
+                  .limit(committed ? context.overwrites().slots() : context.batches().slots())
                   .map(Map.Entry::copyOf)
                   .toList();
-      if (committed) parts.overwrites().overwrite(striped.orElseThrow(), next, this::commitMarks);
+      if (committed) context.overwrites().overwrite(striped.orElseThrow(), next, this::commitMarks);
       else
-        parts
+        context
             .batches()
-            .lend(
+            .withBatch(
                 0,
                 batch -> {
                   batch.fill(next);
                   return writeUncommitted(batch, next.size());
                 });
       dropPending(0, next.getLast().getKey() + 1);
-      if (committed) noteOverwrite();
+      if (committed) recordOverwrite();
     }
   }
 
-  private void noteOverwrite() {
-    overwrites.incrementAndGet();
+  private void recordOverwrite() {
+    overwriteCount.incrementAndGet();
     if (health == Inode.Health.DAMAGED) health = Inode.Health.RECHECK;
   }
 
   /** Counts the changes that may have replaced a lost stripe. */
-  long overwrites() {
-    return overwrites.get();
+  long overwriteCount() {
+    return overwriteCount.get();
   }
 
   private void dropPending(long from, long to) {
     Map<Long, byte[]> dropped = pending.subMap(from, to);
-    parts.pendingBytes().addAndGet(-(long) dropped.size() * stripeBytes);
+    context.pendingBytes().addAndGet(-(long) dropped.size() * stripeBytes);
     dropped.clear();
   }
 
   /** Zeroes a range within the file, and frees its whole stripes. */
   void zero(long offset, long lengthBytes) throws IOException {
-    exclusively(() -> {
-      ShardSet shards = stripe();
+    withWriteLock(() -> {
+      ShardSet shards = ensureStriped();
       long end = offset + lengthBytes;
       long from = Math.ceilDiv(offset, stripeBytes);
       // The bytes beyond the end of the file are always zero.
@@ -304,46 +307,47 @@ final class PoolFile {
       if (from <= to) zeroInStripe(to * stripeBytes, end);
       if (from >= to) return shards;
       dropPending(from, to);
-      long stored = Math.min(to, shards.stripes());
+      long stored = Math.min(to, shards.stripeCount());
       if (shards.nextStripe(from) >= stored) return shards;
-      if (from < committedStripes) parts.overwrites().zero(shards, from, stored, this::commitMarks);
+      if (from < committedStripes)
+        context.overwrites().zero(shards, from, stored, this::commitMarks);
       else shards.markStale(shards.clear(from, stored).full());
-      noteOverwrite();
+      recordOverwrite();
       return shards;
     });
   }
 
   private void zeroInStripe(long from, long to) throws IOException {
     long stripe = from / stripeBytes;
-    if (from < to && (stripe < striped.orElseThrow().stripes() || pending.containsKey(stripe)))
-      Units.zero(pendingStripe(stripe, (int) (from % stripeBytes), (int) (to - from)));
+    if (from < to && (stripe < striped.orElseThrow().stripeCount() || pending.containsKey(stripe)))
+      UnitBuffer.zero(pendingStripe(stripe, (int) (from % stripeBytes), (int) (to - from)));
   }
 
   /** Implements {@link BlockDevice#nextData}, with the precision of a group of stripes. */
   long nextData(long offset) throws IOException {
-    return shared(() -> {
+    return withReadLock(() -> {
       if (striped.isEmpty()) return offset;
       long first = offset / stripeBytes;
       long stored = striped.get().nextStripe(first);
       long next = Objects.requireNonNullElse(pending.ceilingKey(first), Long.MAX_VALUE);
-      if (stored < striped.get().stripes()) next = Math.min(next, stored);
+      if (stored < striped.get().stripeCount()) next = Math.min(next, stored);
       return next == Long.MAX_VALUE ? sizeBytes : Math.clamp(next * stripeBytes, offset, sizeBytes);
     });
   }
 
   /** Extends the file with zeroes, or truncates it. */
   void resize(long newSizeBytes) throws IOException {
-    exclusively(() -> {
+    withWriteLock(() -> {
       if (striped.isEmpty() && newSizeBytes <= Inode.SMALL_BYTES_MAX)
         content = Arrays.copyOf(content, (int) newSizeBytes);
-      else if (striped.isEmpty()) stripe();
+      else if (striped.isEmpty()) ensureStriped();
       else if (newSizeBytes < sizeBytes) zero(newSizeBytes, sizeBytes - newSizeBytes);
       return sizeBytes = newSizeBytes;
     });
   }
 
   void append(ByteBuffer from) throws IOException {
-    exclusively(() -> {
+    withWriteLock(() -> {
       long offset = sizeBytes;
       resize(offset + from.remaining());
       if (striped.isEmpty()) from.get(content, (int) offset, from.remaining());
@@ -357,18 +361,18 @@ final class PoolFile {
    * durable after {@link NameStore#commit}.
    */
   void persist() throws IOException {
-    exclusively(() -> {
+    withWriteLock(() -> {
       if (striped.isEmpty()) return save(Inode.small(content));
-      settle();
+      writePending();
       striped.get().flush();
-      committedStripes = striped.get().stripes();
+      committedStripes = striped.get().stripeCount();
       return save(inode(sizeBytes, committedStripes));
     });
   }
 
   private Inode inode(long size, long stripes) {
     ShardSet shards = striped.orElseThrow();
-    return Inode.striped(size, stripes, shards.diskIds(), shards.stale(), health);
+    return Inode.striped(size, stripes, shards.diskIds(), shards.staleMask(), health);
   }
 
   /** Returns whether anything has changed. */
@@ -380,14 +384,14 @@ final class PoolFile {
   }
 
   /** Records the shards' disks, stale marks and health. Returns whether they have changed. */
-  boolean saveMarks() throws IOException {
-    return exclusively(() -> !saved.isSmall() && save(inode(saved.sizeBytes(), saved.stripes())));
+  boolean saveShardState() throws IOException {
+    return withWriteLock(() -> !saved.isSmall() && save(inode(saved.sizeBytes(), saved.stripes())));
   }
 
   void commitMarks() throws IOException {
     // Also without a change: an earlier one may have been saved but not committed.
-    saveMarks();
-    if (saved.stale() != 0) parts.names().commit();
+    saveShardState();
+    if (saved.stale() != 0) context.names().commit();
   }
 
   /** Call this only under the exclusive lock. */

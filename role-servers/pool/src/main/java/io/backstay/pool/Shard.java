@@ -2,8 +2,8 @@ package io.backstay.pool;
 
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * One position of one file, as a sparse file {@code shards/FOLDER/ID} on one disk. Its methods run
- * in the disk's {@link Lane}, and are thread-safe for different stripes.
+ * in the disk's {@link DiskExecutor}, and are thread-safe for different stripes.
  *
  * <pre>
  *   a group:   4 KiB page of tags | 128 units of 16 KiB
@@ -33,7 +33,7 @@ final class Shard {
 
   private static final int PAGE_BYTES = BufferPool.ALIGNMENT_BYTES;
   private static final int TAG_BYTES = 16;
-  private static final long GROUP_BYTES = PAGE_BYTES + (long) GROUP_UNITS * Units.BYTES;
+  private static final long GROUP_BYTES = PAGE_BYTES + (long) GROUP_UNITS * UnitBuffer.BYTES;
   private static final byte[] MAGIC = "BKSTSHRD".getBytes(StandardCharsets.US_ASCII);
 
   /** Files with neighbouring ids share a folder: 1024 at most. */
@@ -41,23 +41,23 @@ final class Shard {
 
   private static final long NO_GROUP = -1;
 
-  final Disk disk;
+  final PoolDisk disk;
   final int position;
 
-  private final Label label;
+  private final DiskLabel label;
   private final long file;
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final AtomicBoolean incomplete = new AtomicBoolean();
   private final AtomicBoolean closing = new AtomicBoolean();
   private final ByteBuffer tags = ByteBuffer.allocate(GROUP_UNITS * TAG_BYTES);
   private long tagsGroup = NO_GROUP;
-  private volatile Optional<Link> link = Optional.empty();
+  private volatile Optional<DiskHandle> handle = Optional.empty();
   private volatile Optional<BlockDevice> device = Optional.empty();
   private boolean prepared;
   private boolean unnamed;
   private volatile boolean unflushed;
 
-  Shard(Label label, long file, int position, Disk disk) {
+  Shard(DiskLabel label, long file, int position, PoolDisk disk) {
     this.label = label;
     this.file = file;
     this.position = position;
@@ -72,13 +72,15 @@ final class Shard {
     return name(file >>> FOLDER_BITS << FOLDER_BITS);
   }
 
-  static void delete(Link link, long file) throws IOException {
-    if (link.shards().has(folderName(file)))
-      link.shards().child(folderName(file)).delete(name(file));
+  static void delete(DiskHandle handle, long file) throws IOException {
+    if (handle.shardDirectory().exists(folderName(file)))
+      handle.shardDirectory().child(folderName(file)).delete(name(file));
   }
 
   private static long offset(long stripe) {
-    return stripe / GROUP_UNITS * GROUP_BYTES + PAGE_BYTES + stripe % GROUP_UNITS * Units.BYTES;
+    return stripe / GROUP_UNITS * GROUP_BYTES
+        + PAGE_BYTES
+        + stripe % GROUP_UNITS * UnitBuffer.BYTES;
   }
 
   /** Whether, since the last call, the shard was found to lack more than single units. */
@@ -87,24 +89,24 @@ final class Shard {
   }
 
   /** Empty if the file does not exist. */
-  private Optional<BlockDevice> open(Link now) throws IOException {
-    if (!link.equals(Optional.of(now))) {
+  private Optional<BlockDevice> open(DiskHandle now) throws IOException {
+    if (!handle.equals(Optional.of(now))) {
       if (unflushed) incomplete.set(true);
       close();
-      link = Optional.of(now);
+      handle = Optional.of(now);
       prepared = false;
       unflushed = false;
     }
     if (device.isEmpty()) {
-      Directory folder = now.shards().child(folderName(file));
-      if (folder.has(name(file))) device = Optional.of(folder.openDevice(name(file)));
+      Directory folder = now.shardDirectory().child(folderName(file));
+      if (folder.exists(name(file))) device = Optional.of(folder.openDevice(name(file)));
     }
     return device;
   }
 
   /** Closes the file. It is opened again when it is needed. */
   void close() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       Optional<BlockDevice> open = device;
       device = Optional.empty();
       tagsGroup = NO_GROUP;
@@ -115,10 +117,11 @@ final class Shard {
   }
 
   /** Closes the file in its lane. May be called from any thread. */
-  void closeLater() {
+  void closeAsync() {
     if (device.isEmpty() || closing.getAndSet(true)) return;
-    link.orElseThrow()
-        .lane()
+    handle
+        .orElseThrow()
+        .executor()
         .submit(scratch -> {
           closing.set(false);
           close();
@@ -126,8 +129,8 @@ final class Shard {
   }
 
   /** Makes the next read fetch its tags from the disk. */
-  void forgetTags() {
-    try (var _ = lock.hold()) {
+  void invalidateTags() {
+    try (var _ = lock.acquire()) {
       tagsGroup = NO_GROUP;
     }
   }
@@ -155,7 +158,7 @@ final class Shard {
     byte[] owner = label.owner().getBytes(StandardCharsets.UTF_8);
     ByteBuffer page = scratch.slice(0, PAGE_BYTES).put(tags.array()).put(MAGIC);
     page.putLong(label.pool()).putLong(file).putInt(position);
-    Units.zero(page.putShort((short) owner.length).put(owner));
+    UnitBuffer.zero(page.putShort((short) owner.length).put(owner));
     open.write(group * GROUP_BYTES, page.clear());
     tagsGroup = group;
   }
@@ -168,38 +171,40 @@ final class Shard {
       throws IOException {
     int stored = Math.clamp(alignedSize(open) - offset, 0, into.limit());
     if (stored > 0) open.read(offset, into.slice(0, stored));
-    Units.zero(into.position(stored));
+    UnitBuffer.zero(into.position(stored));
   }
 
   /**
    * Reads units of one group into the first slots, and checks them. What cannot be read is marked
    * as not intact. A missing file reads as holes.
    */
-  void read(Link now, ByteBuffer scratch, long stripe, int count, Units into) throws IOException {
+  void read(DiskHandle now, ByteBuffer scratch, long stripe, int count, UnitBuffer into)
+      throws IOException {
     Optional<BlockDevice> open;
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       open = open(now);
       if (open.isEmpty()) incomplete.set(true);
       else loadTags(open.get(), stripe / GROUP_UNITS, scratch);
       for (int slot = 0; slot < count; slot++) {
         int at = (int) (stripe % GROUP_UNITS + slot) * TAG_BYTES;
-        into.numbers[slot] = open.isEmpty() ? Units.HOLE : tags.getLong(at);
+        into.writeNumbers[slot] = open.isEmpty() ? UnitBuffer.HOLE : tags.getLong(at);
         into.checksums[slot] = open.isEmpty() ? 0 : tags.getInt(at + Long.BYTES);
       }
     }
-    if (Arrays.stream(into.numbers, 0, count).anyMatch(number -> number != Units.HOLE))
+    if (Arrays.stream(into.writeNumbers, 0, count).anyMatch(number -> number != UnitBuffer.HOLE))
       readUnits(open.orElseThrow(), stripe, 0, count, into);
     for (int slot = 0; slot < count; slot++) {
-      if (into.numbers[slot] == Units.HOLE) Units.zero(into.slice(slot, 1));
+      if (into.writeNumbers[slot] == UnitBuffer.HOLE) UnitBuffer.zero(into.slice(slot, 1));
       into.verify(slot, file, position, stripe + slot);
     }
   }
 
-  private static void readUnits(BlockDevice open, long stripe, int slot, int count, Units into) {
+  private static void readUnits(
+      BlockDevice open, long stripe, int slot, int count, UnitBuffer into) {
     try {
       readPadded(open, offset(stripe + slot), into.slice(slot, count));
     } catch (IOException e) {
-      if (count == 1) into.numbers[slot] = Units.INVALID;
+      if (count == 1) into.writeNumbers[slot] = UnitBuffer.INVALID;
       else for (int one = 0; one < count; one++) readUnits(open, stripe, one, 1, into);
     }
   }
@@ -210,12 +215,13 @@ final class Shard {
    *
    * @param stripes see {@link Inode#stripes}
    */
-  BlockDevice prepare(Link now, ByteBuffer scratch, long stripes) throws IOException {
-    try (var _ = lock.hold()) {
+  BlockDevice openForWrite(DiskHandle now, ByteBuffer scratch, long stripes) throws IOException {
+    try (var _ = lock.acquire()) {
       if (open(now).isEmpty() || (stripes == 0 && !prepared)) {
         if (stripes > 0) incomplete.set(true);
         close();
-        device = Optional.of(now.shards().child(folderName(file)).createDevice(name(file), 0));
+        device =
+            Optional.of(now.shardDirectory().child(folderName(file)).createDevice(name(file), 0));
       }
       BlockDevice open = device.orElseThrow();
       if (!prepared || open.sizeBytes() == 0) unnamed = true;
@@ -227,32 +233,34 @@ final class Shard {
     }
   }
 
-  /** Writes units to consecutive stripes of one group, after {@link #prepare}. */
-  void write(BlockDevice open, ByteBuffer scratch, long stripe, Units from, int slot, int count)
+  /** Writes units to consecutive stripes of one group, after {@link #openForWrite}. */
+  void write(
+      BlockDevice open, ByteBuffer scratch, long stripe, UnitBuffer from, int slot, int count)
       throws IOException {
     long group = stripe / GROUP_UNITS;
     ByteBuffer bytes = from.slice(slot, count);
-    int used = Units.usedBytes(bytes);
-    try (var _ = lock.hold()) {
+    int used = UnitBuffer.usedBytes(bytes);
+    try (var _ = lock.acquire()) {
       long needed = used > 0 ? offset(stripe) + used : group * GROUP_BYTES + PAGE_BYTES;
-      long size = Math.ceilDiv(open.remeasure(), PAGE_BYTES) * PAGE_BYTES;
+      long size = Math.ceilDiv(open.refreshSize(), PAGE_BYTES) * PAGE_BYTES;
       if (Math.max(needed, size) > open.sizeBytes()) open.extend(Math.max(needed, size));
       bytes.limit(Math.clamp(open.sizeBytes() - offset(stripe), 0, bytes.limit()));
     }
     if (bytes.hasRemaining()) open.write(offset(stripe), bytes);
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       loadTagsToChange(open, group, scratch);
       for (int i = 0; i < count; i++) {
         int at = (int) (stripe % GROUP_UNITS + i) * TAG_BYTES;
-        tags.putLong(at, from.numbers[slot + i]).putInt(at + Long.BYTES, from.checksums[slot + i]);
+        tags.putLong(at, from.writeNumbers[slot + i])
+            .putInt(at + Long.BYTES, from.checksums[slot + i]);
       }
       storeTags(open, group, scratch);
     }
   }
 
-  /** Turns stripes into holes, after {@link #prepare}. */
+  /** Turns stripes into holes, after {@link #openForWrite}. */
   void clear(BlockDevice open, ByteBuffer scratch, long from, long to) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       long firstWhole = Math.min(to, Math.ceilDiv(from, GROUP_UNITS) * GROUP_UNITS);
       long endWhole = Math.max(firstWhole, to / GROUP_UNITS * GROUP_UNITS);
       clearInGroup(open, scratch, from, firstWhole);
@@ -270,7 +278,7 @@ final class Shard {
     int at = (int) (from % GROUP_UNITS) * TAG_BYTES;
     Arrays.fill(tags.array(), at, at + (int) (to - from) * TAG_BYTES, (byte) 0);
     if (!Arrays.equals(before, tags.array())) storeTags(open, from / GROUP_UNITS, scratch);
-    punch(open, offset(from), offset(to - 1) + Units.BYTES);
+    punch(open, offset(from), offset(to - 1) + UnitBuffer.BYTES);
   }
 
   private static void punch(BlockDevice open, long from, long to) throws IOException {
@@ -281,12 +289,12 @@ final class Shard {
   /**
    * The first stripe from this one on that may have a unit here; {@code Long.MAX_VALUE} if none.
    */
-  long nextUnit(Link now, long stripe) throws IOException {
-    try (var _ = lock.hold()) {
+  long nextUnit(DiskHandle now, long stripe) throws IOException {
+    try (var _ = lock.acquire()) {
       Optional<BlockDevice> open = open(now);
       long page = stripe / GROUP_UNITS * GROUP_BYTES;
       if (open.isEmpty() || page >= alignedSize(open.get())) return Long.MAX_VALUE;
-      long data = open.get().nextData(page);
+      long data = open.get().nextDataOffset(page);
       if (data >= open.get().sizeBytes()) return Long.MAX_VALUE;
       return Math.max(stripe, data / GROUP_BYTES * GROUP_UNITS);
     }
@@ -298,13 +306,13 @@ final class Shard {
   }
 
   /** Makes all writes durable, and the file's name. */
-  void flush(Link now) throws IOException {
-    try (var _ = lock.hold()) {
+  void flush(DiskHandle now) throws IOException {
+    try (var _ = lock.acquire()) {
       if (open(now).isEmpty()) incomplete.set(true);
       else device.orElseThrow().flush();
       if (unnamed) {
-        now.shards().child(folderName(file)).sync();
-        now.shards().sync();
+        now.shardDirectory().child(folderName(file)).sync();
+        now.shardDirectory().sync();
       }
       unnamed = false;
       unflushed = false;

@@ -19,41 +19,41 @@ import java.util.stream.Stream;
 
 /**
  * The shards of one open file. A position becomes <em>stale</em> when it misses a write; it still
- * receives later writes, and a {@link FileCheck} makes it current again. Sets of positions are bit
- * masks. The file's lock orders the calls: reads and writes of different stripes may overlap.
+ * receives later writes, and a {@link ShardChecker} makes it current again. Sets of positions are
+ * bit masks. The file's lock orders the calls: reads and writes of different stripes may overlap.
  */
 final class ShardSet {
   /** Work on a prepared shard, in its disk's lane. */
-  interface Change {
+  interface ShardWrite {
     void run(BlockDevice open, ByteBuffer scratch) throws IOException;
   }
 
   /** Where a change was made, and where it met a full disk. */
-  record Outcome(int done, int full, Optional<NoSpaceException> noSpace) {}
+  record WriteOutcome(int done, int full, Optional<NoSpaceException> noSpace) {}
 
-  private record Called(Shard shard, Disks.Call call) {}
+  private record ShardCall(Shard shard, DiskSet.IoCall call) {}
 
   final long file;
 
-  private final Disks disks;
+  private final DiskSet disks;
   private final List<Shard> shards = new CopyOnWriteArrayList<>();
 
   /** Shards that are being filled on another disk. They receive all writes, but are never read. */
   private final List<Shard> copies = new CopyOnWriteArrayList<>();
 
-  private final AtomicLong stripes;
-  private final AtomicInteger stale;
+  private final AtomicLong stripeCount;
+  private final AtomicInteger staleMask;
   private final AtomicInteger missed = new AtomicInteger();
 
-  ShardSet(long file, Inode inode, Disks disks) {
+  ShardSet(long file, Inode inode, DiskSet disks) {
     this.file = file;
     this.disks = disks;
-    this.stripes = new AtomicLong(inode.stripes());
-    this.stale = new AtomicInteger(inode.stale());
+    this.stripeCount = new AtomicLong(inode.stripes());
+    this.staleMask = new AtomicInteger(inode.stale());
     for (int disk : inode.disks()) shards.add(shard(shards.size(), disks.get(disk)));
   }
 
-  private Shard shard(int position, Disk disk) {
+  private Shard shard(int position, PoolDisk disk) {
     return new Shard(disks.label(), file, position, disk);
   }
 
@@ -71,26 +71,26 @@ final class ShardSet {
   }
 
   /** The stripes from this one on have never been written. */
-  long stripes() {
-    return stripes.get();
+  long stripeCount() {
+    return stripeCount.get();
   }
 
-  int all() {
-    return Batch.maskOfFirst(shards.size());
+  int allMask() {
+    return StripeBatch.maskOfFirst(shards.size());
   }
 
-  int present() {
+  int presentMask() {
     int mask = 0;
     for (Shard shard : shards) if (shard.disk.isPresent()) mask |= 1 << shard.position;
     return mask;
   }
 
-  int stale() {
-    return stale.get();
+  int staleMask() {
+    return staleMask.get();
   }
 
   void markStale(int positions) {
-    stale.updateAndGet(before -> before | positions);
+    staleMask.updateAndGet(before -> before | positions);
     missed.updateAndGet(before -> before | positions);
   }
 
@@ -101,7 +101,7 @@ final class ShardSet {
 
   /** Ends that pass. Positions that missed a write meanwhile stay stale. */
   void endRebuild(int rebuilt) {
-    stale.updateAndGet(before -> before & ~(rebuilt & ~missed.get()));
+    staleMask.updateAndGet(before -> before & ~(rebuilt & ~missed.get()));
   }
 
   void requireEnough(int positions) throws IOException {
@@ -115,103 +115,104 @@ final class ShardSet {
    * Reads and decodes the data of the batch's first stripes. Reads only as many shards as prove the
    * result: k, and more than could have missed a write.
    *
-   * @return by slot, see {@link Batch#choose}
+   * @return by slot, see {@link StripeBatch#choosePositions}
    */
-  int[] read(Batch batch, int count) throws IOException {
+  int[] read(StripeBatch batch, int count) throws IOException {
     int needed = Math.max(disks.scheme().data(), disks.scheme().parity() + 1);
-    int wanted = Batch.first(present() & ~stale(), needed);
+    int wanted = StripeBatch.lowestPositions(presentMask() & ~staleMask(), needed);
     load(batch, count, wanted);
     int[] chosen = choose(batch, count);
-    boolean complete = batch.loaded == wanted && (wanted & stale()) == 0;
+    boolean complete = batch.loaded == wanted && (wanted & staleMask()) == 0;
     if (!complete || Arrays.stream(chosen).anyMatch(units -> units == 0 || units != wanted)) {
-      load(batch, count, present() & ~wanted);
+      load(batch, count, presentMask() & ~wanted);
       chosen = choose(batch, count);
     }
-    batch.decode(chosen, Batch.maskOfFirst(disks.scheme().data()));
+    batch.decode(chosen, StripeBatch.maskOfFirst(disks.scheme().data()));
     return chosen;
   }
 
-  int[] choose(Batch batch, int count) {
+  int[] choose(StripeBatch batch, int count) {
     int[] chosen = new int[count];
-    Arrays.setAll(chosen, slot -> batch.choose(slot, stale()));
+    Arrays.setAll(chosen, slot -> batch.choosePositions(slot, staleMask()));
     return chosen;
   }
 
-  private void load(Batch batch, int count, int positions) throws IOException {
-    load(batch, count, at(positions), shard -> {});
+  private void load(StripeBatch batch, int count, int positions) throws IOException {
+    load(batch, count, shardsAt(positions), shard -> {});
   }
 
   /** Reads shards or copies from the disks themselves, without relying on remembered tags. */
-  void loadAfresh(Batch batch, int count, List<Shard> from) throws IOException {
-    load(batch, count, from, Shard::forgetTags);
+  void loadUncached(StripeBatch batch, int count, List<Shard> from) throws IOException {
+    load(batch, count, from, Shard::invalidateTags);
   }
 
-  private void load(Batch batch, int count, List<Shard> from, Consumer<Shard> before)
+  private void load(StripeBatch batch, int count, List<Shard> from, Consumer<Shard> before)
       throws IOException {
     long stripe = batch.stripes[0];
-    Disks.Io io = disks.io();
-    List<Called> calls = new ArrayList<>();
+    DiskSet.IoBatch io = disks.newIo();
+    List<ShardCall> calls = new ArrayList<>();
     for (Shard shard : from) {
-      Units units = batch.units(shard.position);
-      Disks.Work work =
-          (link, scratch) -> {
+      UnitBuffer units = batch.units(shard.position);
+      DiskSet.DiskTask diskTask =
+          (handle, scratch) -> {
             before.accept(shard);
-            shard.read(link, scratch, stripe, count, units);
+            shard.read(handle, scratch, stripe, count, units);
           };
-      calls.add(new Called(shard, io.read(shard.disk, work)));
+      calls.add(new ShardCall(shard, io.read(shard.disk, diskTask)));
     }
     try {
       io.await();
     } finally {
-      for (Called one : calls) {
+      for (ShardCall one : calls) {
         int bit = 1 << one.shard().position;
         batch.tried |= bit;
         batch.loaded = one.call().succeeded() ? batch.loaded | bit : batch.loaded & ~bit;
-        if (one.call().isAbandoned()) batch.abandon(one.shard().position);
-        noteIncomplete(one.shard());
+        if (one.call().isAbandoned()) batch.abandonBuffers(one.shard().position);
+        recordIncomplete(one.shard());
       }
     }
   }
 
   /** The shards at these positions. */
-  List<Shard> at(int positions) {
+  List<Shard> shardsAt(int positions) {
     return shards.stream().filter(shard -> (positions >> shard.position & 1) != 0).toList();
   }
 
-  private void noteIncomplete(Shard shard) {
+  private void recordIncomplete(Shard shard) {
     if (!shard.wasIncomplete()) return;
-    if (shards.contains(shard) && (stale() >> shard.position & 1) == 0)
-      shard.disk.countError("shard %s is missing or incomplete".formatted(Shard.name(file)));
-    lose(shard);
+    if (shards.contains(shard) && (staleMask() >> shard.position & 1) == 0)
+      shard.disk.recordError("shard %s is missing or incomplete".formatted(Shard.name(file)));
+    invalidate(shard);
   }
 
   /** A shard becomes stale; a copy is dropped. */
-  void lose(Shard shard) {
+  void invalidate(Shard shard) {
     if (shards.contains(shard)) markStale(1 << shard.position);
     else dropCopy(shard);
   }
 
   /** Every shard and every copy. */
-  List<Shard> withCopies() {
+  List<Shard> shardsAndCopies() {
     return Stream.concat(shards.stream(), copies.stream()).toList();
   }
 
   /** Writes the first slots of an encoded batch. */
-  Outcome write(Batch batch, int count) throws IOException {
-    Outcome outcome = write(batch, withCopies(), shard -> slot -> slot < count);
-    if (outcome.full() == 0) stripes.accumulateAndGet(batch.stripes[count - 1] + 1, Math::max);
+  WriteOutcome write(StripeBatch batch, int count) throws IOException {
+    WriteOutcome outcome = write(batch, shardsAndCopies(), shard -> slot -> slot < count);
+    if (outcome.full() == 0) stripeCount.accumulateAndGet(batch.stripes[count - 1] + 1, Math::max);
     return outcome;
   }
 
   /** Writes, to each of these shards, the slots that are selected for it. */
-  Outcome write(Batch batch, List<Shard> targets, Function<Shard, IntPredicate> selection)
+  WriteOutcome write(
+      StripeBatch batch, List<Shard> targets, Function<Shard, IntPredicate> selection)
       throws IOException {
     long[] at = batch.stripes.clone();
     return change(
         targets,
-        batch::abandon,
+        batch::abandonBuffers,
         shard -> {
-          Units units = batch.units(shard.position);
+          UnitBuffer units = batch.units(shard.position);
           IntPredicate selected = selection.apply(shard);
           return (open, scratch) -> {
             for (int slot = 0, end; slot < at.length; slot = end) {
@@ -230,50 +231,54 @@ final class ShardSet {
   }
 
   /** Turns stripes into holes. */
-  Outcome clear(long from, long to) throws IOException {
+  WriteOutcome clear(long from, long to) throws IOException {
     return change(
-        withCopies(),
+        shardsAndCopies(),
         position -> {},
         shard -> (open, scratch) -> shard.clear(open, scratch, from, to));
   }
 
   /** Creates the files of these shards if they are missing. */
-  Outcome prepare(List<Shard> targets) throws IOException {
+  WriteOutcome prepare(List<Shard> targets) throws IOException {
     return change(targets, position -> {}, shard -> (open, scratch) -> {});
   }
 
-  private Outcome change(List<Shard> targets, IntConsumer abandon, Function<Shard, Change> changes)
+  private WriteOutcome change(
+      List<Shard> targets, IntConsumer abandon, Function<Shard, ShardWrite> changes)
       throws IOException {
-    long end = stripes();
+    long end = stripeCount();
     return run(
         targets,
         abandon,
         shard -> {
-          Change change = changes.apply(shard);
-          return (link, scratch) -> change.run(shard.prepare(link, scratch, end), scratch);
+          ShardWrite shardWrite = changes.apply(shard);
+          return (handle, scratch) ->
+              shardWrite.run(shard.openForWrite(handle, scratch, end), scratch);
         });
   }
 
   /** Makes all writes durable. A shard on which that fails becomes stale. */
   void flush() throws IOException {
-    List<Shard> written = withCopies().stream().filter(Shard::isUnflushed).toList();
+    List<Shard> written = shardsAndCopies().stream().filter(Shard::isUnflushed).toList();
     if (written.isEmpty()) return;
-    markStale(run(written, position -> {}, shard -> (link, scratch) -> shard.flush(link)).full());
-    requireEnough(present());
+    markStale(
+        run(written, position -> {}, shard -> (handle, scratch) -> shard.flush(handle)).full());
+    requireEnough(presentMask());
   }
 
   /** A shard that fails becomes stale, unless its disk is merely full. A copy is dropped. */
-  private Outcome run(List<Shard> targets, IntConsumer abandon, Function<Shard, Disks.Work> work)
+  private WriteOutcome run(
+      List<Shard> targets, IntConsumer abandon, Function<Shard, DiskSet.DiskTask> work)
       throws IOException {
-    Disks.Io io = disks.io();
-    List<Called> calls = new ArrayList<>();
+    DiskSet.IoBatch io = disks.newIo();
+    List<ShardCall> calls = new ArrayList<>();
     for (Shard shard : targets)
       calls.add(
-          new Called(
+          new ShardCall(
               shard,
               shard.disk.isPresent()
                   ? io.write(shard.disk, work.apply(shard))
-                  : Disks.Call.SKIPPED));
+                  : DiskSet.IoCall.SKIPPED));
     Optional<NoSpaceException> noSpace = Optional.empty();
     try {
       io.await();
@@ -282,75 +287,82 @@ final class ShardSet {
     }
     int done = 0;
     int full = 0;
-    for (Called one : calls) {
+    for (ShardCall one : calls) {
       int bit = shards.contains(one.shard()) ? 1 << one.shard().position : 0;
       if (one.call().isAbandoned()) abandon.accept(one.shard().position);
       if (one.call().succeeded()) done |= bit;
-      else if (one.call().metFullDisk() && bit != 0) full |= bit;
-      else lose(one.shard());
-      noteIncomplete(one.shard());
+      else if (one.call().isDiskFull() && bit != 0) full |= bit;
+      else invalidate(one.shard());
+      recordIncomplete(one.shard());
     }
-    return new Outcome(done, full, noSpace);
+    return new WriteOutcome(done, full, noSpace);
   }
 
   /**
-   * The first stripe from this one on that may not be a hole; {@link #stripes} if there is none.
+   * The first stripe from this one on that may not be a hole; {@link #stripeCount} if there is
+   * none.
    */
   long nextStripe(long stripe) throws IOException {
-    if (stripe >= stripes()) return stripes();
-    AtomicLong next = new AtomicLong(stripes());
-    Disks.Io io = disks.io();
-    List<Disks.Call> calls = new ArrayList<>();
-    for (Shard shard : at(present()))
+    if (stripe >= stripeCount()) return stripeCount();
+    AtomicLong next = new AtomicLong(stripeCount());
+    DiskSet.IoBatch io = disks.newIo();
+    List<DiskSet.IoCall> calls = new ArrayList<>();
+    for (Shard shard : shardsAt(presentMask()))
       calls.add(
           io.read(
               shard.disk,
-              (link, scratch) -> next.accumulateAndGet(shard.nextUnit(link, stripe), Math::min)));
+              (handle, scratch) ->
+                  next.accumulateAndGet(shard.nextUnit(handle, stripe), Math::min)));
     io.await();
-    boolean known = (present() & ~stale()) != 0 && calls.stream().allMatch(Disks.Call::succeeded);
+    boolean known =
+        (presentMask() & ~staleMask()) != 0 && calls.stream().allMatch(DiskSet.IoCall::succeeded);
     return known ? next.get() : stripe;
   }
 
   /** Gives a position whose disk is gone for good a new, empty shard. */
-  void reassign(int position, Disk disk) {
-    shards.set(position, shard(position, disk)).closeLater();
+  void reassign(int position, PoolDisk disk) {
+    shards.set(position, shard(position, disk)).closeAsync();
     markStale(1 << position);
   }
 
   /** Starts a copy of a position on another disk. It begins empty. */
-  void beginCopy(int position, Disk disk) throws IOException {
+  void beginCopy(int position, PoolDisk disk) throws IOException {
     Shard copy = shard(position, disk);
     copies.add(copy);
-    run(List.of(copy), ignored -> {}, shard -> (link, scratch) -> copy.prepare(link, scratch, 0));
+    run(
+        List.of(copy),
+        ignored -> {},
+        shard -> (handle, scratch) -> copy.openForWrite(handle, scratch, 0));
   }
 
   /** Puts a complete, durable copy in the place of its shard, and returns that. */
-  Shard adopt(Shard copy) {
+  Shard promoteCopy(Shard copy) {
     Shard former = shards.set(copy.position, copy);
     copies.remove(copy);
-    stale.updateAndGet(before -> before & ~(1 << copy.position));
-    former.closeLater();
+    staleMask.updateAndGet(before -> before & ~(1 << copy.position));
+    former.closeAsync();
     return former;
   }
 
   void dropCopy(Shard copy) {
     copies.remove(copy);
-    copy.closeLater();
+    copy.closeAsync();
   }
 
   /** Closes the shards on disks that are no longer used, so that they can be unmounted. */
   void closeAbsent() {
-    for (Shard shard : withCopies()) if (!shard.disk.isPresent()) shard.closeLater();
+    for (Shard shard : shardsAndCopies()) if (!shard.disk.isPresent()) shard.closeAsync();
   }
 
   /** Closes the shards, and waits, so that the next read sees whether they still exist. */
   void reopen() throws IOException {
-    Disks.Io io = disks.io();
-    for (Shard shard : at(present())) io.read(shard.disk, (link, scratch) -> shard.close());
+    DiskSet.IoBatch io = disks.newIo();
+    for (Shard shard : shardsAt(presentMask()))
+      io.read(shard.disk, (handle, scratch) -> shard.close());
     io.await();
   }
 
   void close() {
-    withCopies().forEach(Shard::closeLater);
+    shardsAndCopies().forEach(Shard::closeAsync);
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.pool;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.PoolScheme;
+import io.backstay.model.ErasureScheme;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
@@ -53,8 +53,8 @@ class PoolCrashTest {
   @MethodSource("seeds")
   void powerFailuresAndLostDisksChangeNothingThatWasFlushed(long seed) throws Exception {
     Random random = new Random(seed);
-    PoolScheme scheme = PoolScheme.parse(SCHEMES.get((int) (seed % SCHEMES.size())));
-    try (TestPool pool = TestPool.opened(scheme.toString(), scheme.shards())) {
+    ErasureScheme scheme = ErasureScheme.parse(SCHEMES.get((int) (seed % SCHEMES.size())));
+    try (TestPool pool = TestPool.opened(scheme.toString(), scheme.shardCount())) {
       pool.root.createDevice("image", (long) BLOCKS * BLOCK_BYTES).close();
       publishNote(pool.root);
       for (int block = 0; block < BLOCKS; block++) possible.add(new HashSet<>(Set.of(0L)));
@@ -62,21 +62,21 @@ class PoolCrashTest {
         List<String> paths = new ArrayList<>(pool.settings.paths());
         Collections.shuffle(paths, random);
         List<String> victims = paths.subList(0, random.nextInt(scheme.parity() + 1));
-        Map<String, MemoryDisk> away = new ConcurrentHashMap<>();
-        workUntilThePowerFails(pool, random, victims, away);
-        away.values().forEach(disk -> disk.powerLoss(random));
-        for (String path : victims) away.computeIfAbsent(path, pool.mounts::unplug);
-        if (random.nextBoolean()) crashWithin(pool, random, 150 * scheme.shards(), pool::start);
+        Map<String, MemoryDisk> unreachable = new ConcurrentHashMap<>();
+        workUntilThePowerFails(pool, random, victims, unreachable);
+        unreachable.values().forEach(disk -> disk.powerLoss(random));
+        for (String path : victims) unreachable.computeIfAbsent(path, pool.mounts::unplug);
+        if (random.nextBoolean()) crashWithin(pool, random, 150 * scheme.shardCount(), pool::start);
 
         pool.open();
         verify(pool.root, "seed %d, life %d, without %s".formatted(seed, life, victims));
-        away.forEach(pool.mounts::mount);
+        unreachable.forEach(pool.mounts::mount);
         if (random.nextBoolean()) {
           crashWithin(pool, random, 300, () -> {});
           pool.open();
         }
         pool.awaitHealthy();
-        Pool.Scrubbed scrubbed = pool.scrub();
+        Pool.ScrubStepResult scrubbed = pool.scrub();
         assertThat(scrubbed.repairedUnits() + scrubbed.lostStripes()).as("seed %d", seed).isZero();
       }
       verify(pool.root, "seed %d at the end".formatted(seed));
@@ -118,9 +118,9 @@ class PoolCrashTest {
   }
 
   private void workUntilThePowerFails(
-      TestPool pool, Random random, List<String> victims, Map<String, MemoryDisk> away)
+      TestPool pool, Random random, List<String> victims, Map<String, MemoryDisk> unreachable)
       throws Exception {
-    int operations = 1500 * pool.settings.scheme().shards();
+    int operations = 1500 * pool.settings.scheme().shardCount();
     Map<Integer, String> unplugs = new HashMap<>();
     for (String path : victims) unplugs.put(1 + random.nextInt(operations), path);
     crashWithin(
@@ -129,7 +129,7 @@ class PoolCrashTest {
         operations,
         left -> {
           if (unplugs.containsKey(left))
-            away.computeIfAbsent(unplugs.get(left), pool.mounts::unplug);
+            unreachable.computeIfAbsent(unplugs.get(left), pool.mounts::unplug);
         },
         () -> {
           BlockDevice image = pool.root.openDevice("image");
@@ -173,7 +173,8 @@ class PoolCrashTest {
   private void publishNote(Directory root) throws IOException {
     long stamp = ++stamps;
     possibleNote.add(stamp);
-    root.publish("note", filled(stamp % 2 == 0 ? BLOCK_BYTES : 25 * BLOCK_BYTES, stamp).array());
+    root.writeAtomically(
+        "note", filled(stamp % 2 == 0 ? BLOCK_BYTES : 25 * BLOCK_BYTES, stamp).array());
     possibleNote.retainAll(Set.of(stamp));
   }
 

@@ -4,15 +4,15 @@ import static io.backstay.pool.TestPool.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.ObjectReport;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ObjectCheckReport;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryMounts;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rules Q13 and Q15 to Q17: disks that fail, rot, fill up and return. */
 class PoolFaultsIT {
-  private static final Pool.Pace FAST = (read, file) -> {};
+  private static final Pool.CheckListener FAST = (read, file) -> {};
 
   @AutoClose private TestPool pool = TestPool.opened("4+2", 6);
 
@@ -56,24 +56,24 @@ class PoolFaultsIT {
 
   private void addDisk(String path) throws Exception {
     pool.mounts.mount(path).capacity(256 * MIB);
-    pool.pool.init(path);
-    pool.pool.add(path);
+    pool.pool.initDisk(path);
+    pool.pool.addDisk(path);
   }
 
   @Test
   void aRepairThatKeepsFailingSaysWhyUntilItSucceeds() throws Exception {
-    MemoryDisk away = pool.unplug("/d0").getFirst();
+    MemoryDisk unreachable = pool.unplug("/d0").getFirst();
     byte[] image = pool.write("image", 12 * MIB);
     pool.mounts.beforeEachOperation((path, operation) -> {
       if (path.equals("/d0") && operation.matches("write.*shards/.*"))
         MemoryMounts.fail(new NoSpaceException("/d0 is full"));
     });
-    pool.mounts.mount("/d0", away);
-    assertThat(pool.await("the failure", facts -> !facts.failures().isEmpty()).failures())
+    pool.mounts.mount("/d0", unreachable);
+    assertThat(pool.await("the failure", info -> !info.failures().isEmpty()).failures())
         .containsExactly("the pool keeps failing to repair: image: /d0 is full");
 
     pool.mounts.beforeEachOperation((path, operation) -> {});
-    pool.await("the repair", facts -> facts.failures().isEmpty() && facts.tolerance() == 2);
+    pool.await("the repair", info -> info.failures().isEmpty() && info.tolerance() == 2);
     assertContent("image", image);
   }
 
@@ -83,9 +83,9 @@ class PoolFaultsIT {
     var disk = pool.mounts.create("/old");
     byte[] label =
         "backstay-metadata 1 crc32c=297bd0aa bytes=2\n{}".getBytes(StandardCharsets.US_ASCII);
-    disk.publish("label", label);
-    assertThatThrownBy(() -> pool.pool.init("/old")).hasMessageContaining("not blank");
-    assertThatThrownBy(() -> pool.pool.add("/old")).hasMessageContaining("another release");
+    disk.writeAtomically("label", label);
+    assertThatThrownBy(() -> pool.pool.initDisk("/old")).hasMessageContaining("not blank");
+    assertThatThrownBy(() -> pool.pool.addDisk("/old")).hasMessageContaining("another release");
     assertThat(disk.list()).containsExactly("label");
     assertThat(disk.read("label")).isEqualTo(label);
   }
@@ -93,31 +93,31 @@ class PoolFaultsIT {
   @Test
   void aCopyOfADiskIsNotAdded() throws Exception {
     pool.mounts.mount("/d6").capacity(256 * MIB);
-    pool.pool.init("/d6");
+    pool.pool.initDisk("/d6");
     pool.mounts.mount("/copy").capacity(256 * MIB);
-    Label.read(pool.mounts.open("/d6").orElseThrow())
+    DiskLabel.read(pool.mounts.open("/d6").orElseThrow())
         .orElseThrow()
         .write(pool.mounts.create("/copy"));
-    pool.pool.add("/d6");
-    assertThatThrownBy(() -> pool.pool.add("/copy")).hasMessageContaining("a copy");
+    pool.pool.addDisk("/d6");
+    assertThatThrownBy(() -> pool.pool.addDisk("/copy")).hasMessageContaining("a copy");
     pool.unplug("/d6");
-    assertThatThrownBy(() -> pool.pool.add("/copy")).hasMessageContaining("a copy");
+    assertThatThrownBy(() -> pool.pool.addDisk("/copy")).hasMessageContaining("a copy");
   }
 
   @Test
   void aReadOnlyDiskIsNotTriedAtEveryLook() throws Exception {
-    MemoryDisk away = pool.unplug("/d0").getFirst();
-    AtomicInteger looks = new AtomicInteger();
+    MemoryDisk unreachable = pool.unplug("/d0").getFirst();
+    AtomicInteger polls = new AtomicInteger();
     AtomicInteger attempts = new AtomicInteger();
     pool.mounts.beforeEachOperation((path, operation) -> {
       if (!path.equals("/d0")) return;
-      if (operation.matches("read.*/label")) looks.incrementAndGet();
+      if (operation.matches("read.*/label")) polls.incrementAndGet();
       if (!operation.contains("overwrites")) return;
       attempts.incrementAndGet();
       MemoryMounts.fail(new IOException("Read-only file system"));
     });
-    pool.mounts.mount("/d0", away);
-    pool.await("twenty looks", facts -> looks.get() >= 20);
+    pool.mounts.mount("/d0", unreachable);
+    pool.await("twenty looks", info -> polls.get() >= 20);
     assertThat(attempts.get()).isBetween(1, 9);
   }
 
@@ -125,15 +125,15 @@ class PoolFaultsIT {
   void theFiveStepsReplaceADisk() throws Exception {
     byte[] image = pool.write("image", 3 * MIB + 17);
     pool.unplug("/d2");
-    assertThat(pool.pool.facts().tolerance()).isEqualTo(1);
-    pool.pool.fail("/d2", Pool.Loss.REFUSED);
+    assertThat(pool.pool.info().tolerance()).isEqualTo(1);
+    pool.pool.failDisk("/d2", Pool.DataLossPolicy.REFUSED);
     byte[] later = pool.write("later", 70_000);
-    assertThat(pool.pool.facts().repair().waitingFiles()).isEqualTo(2);
+    assertThat(pool.pool.info().repair().waitingFiles()).isEqualTo(2);
 
     addDisk("/d2");
     pool.awaitHealthy();
 
-    assertThat(pool.restart().pool.facts().disks()).hasSize(6).allMatch(disk -> disk.shards() == 2);
+    assertThat(pool.restart().pool.info().disks()).hasSize(6).allMatch(disk -> disk.shards() == 2);
     pool.unplug("/d0", "/d1");
     assertContent("image", image);
     assertContent("later", later);
@@ -144,12 +144,12 @@ class PoolFaultsIT {
     List<byte[]> diffs = new ArrayList<>();
     for (int i = 0; i < 21; i++) diffs.add(pool.write("diff-" + i, 70_000 + i));
     pool.unplug("/d2");
-    pool.pool.fail("/d2", Pool.Loss.REFUSED);
+    pool.pool.failDisk("/d2", Pool.DataLossPolicy.REFUSED);
 
     addDisk("/d2");
     pool.awaitHealthy();
 
-    pool.await("the count", facts -> facts.repair().doneFiles() == diffs.size());
+    pool.await("the count", info -> info.repair().doneFiles() == diffs.size());
     pool.unplug("/d0", "/d1");
     for (int i = 0; i < diffs.size(); i++) assertContent("diff-" + i, diffs.get(i));
   }
@@ -158,20 +158,20 @@ class PoolFaultsIT {
   void aDiskThatReturnsGetsWhatItMissedAndBringsBackNothingThatWasDeleted() throws Exception {
     byte[] image = pool.write("image", 3 * MIB);
     pool.write("deleted", MIB);
-    List<MemoryDisk> away = pool.unplug("/d0", "/d5");
+    List<MemoryDisk> unreachable = pool.unplug("/d0", "/d5");
     overwrite("image", image, 100_000, 300_000);
     pool.root.delete("deleted");
-    pool.root.publish("lock", new byte[] {1});
+    pool.root.writeAtomically("lock", new byte[] {1});
     pool.close();
-    pool.mounts.mount("/d5", away.get(0));
-    pool.mounts.mount("/d0", away.get(1));
+    pool.mounts.mount("/d5", unreachable.get(0));
+    pool.mounts.mount("/d0", unreachable.get(1));
 
     assertThat(pool.open().root.list()).containsExactly("image", "lock");
     assertContent("image", image);
     pool.awaitHealthy();
     pool.unplug("/d2", "/d3");
     assertContent("image", image);
-    pool.await("orphans to go", facts -> shardCount("/d0") == 1 && shardCount("/d5") == 1);
+    pool.await("orphans to go", info -> shardCount("/d0") == 1 && shardCount("/d5") == 1);
   }
 
   private int shardCount(String path) {
@@ -188,7 +188,7 @@ class PoolFaultsIT {
     pool.unplug("/d0", "/d1");
     overwrite("image", image, 0, 4096);
     MemoryDisk third = pool.unplug("/d2").getFirst();
-    pool.await("the halt", facts -> pool.halts.get() == 1);
+    pool.await("the halt", info -> pool.halts.get() == 1);
     assertThatThrownBy(() -> pool.root.delete("image")).hasMessageContaining("/d0, /d1, /d2");
     pool.close();
 
@@ -196,8 +196,8 @@ class PoolFaultsIT {
     pool.mounts.beforeEachOperation((path, operation) -> {
       if (operation.matches("(write|append|create|rename|delete|zero).*")) changes.add(operation);
     });
-    pool.start().await("the reason", facts -> facts.reason().endsWith("/d0, /d1, /d2"));
-    assertThatThrownBy(() -> pool.pool.fail("/d2", Pool.Loss.ACCEPTED))
+    pool.start().await("the reason", info -> info.reason().endsWith("/d0, /d1, /d2"));
+    assertThatThrownBy(() -> pool.pool.failDisk("/d2", Pool.DataLossPolicy.ACCEPTED))
         .hasMessageContaining("only 3 disks");
     assertThat(changes).isEmpty();
 
@@ -211,7 +211,7 @@ class PoolFaultsIT {
   void staleDisksDoNotStandInForOneThatHasNewerData() throws Exception {
     byte[] old = pool.write("old", MIB);
     List<MemoryDisk> stale = pool.unplug("/d0", "/d1");
-    pool.root.publish("lock", new byte[] {1});
+    pool.root.writeAtomically("lock", new byte[] {1});
     pool.write("new", MIB);
     pool.close();
     pool.mounts.mount("/d0", stale.get(0));
@@ -219,18 +219,18 @@ class PoolFaultsIT {
     MemoryDisk needed = pool.mounts.unplug("/d2");
 
     pool.start()
-        .await("the reason", facts -> facts.reason().contains("only on disks that are missing"));
-    assertThatThrownBy(() -> pool.pool.fail("/d2", Pool.Loss.REFUSED))
-        .isInstanceOf(RefusedException.class);
-    pool.pool.fail("/d2", Pool.Loss.ACCEPTED);
+        .await("the reason", info -> info.reason().contains("only on disks that are missing"));
+    assertThatThrownBy(() -> pool.pool.failDisk("/d2", Pool.DataLossPolicy.REFUSED))
+        .isInstanceOf(BackstayException.class);
+    pool.pool.failDisk("/d2", Pool.DataLossPolicy.ACCEPTED);
 
     assertThat(pool.awaitRoot().root.list()).containsExactly("lock", "new", "old");
     assertContent("old", old);
-    pool.await("the report", facts -> facts.repair().lostPaths().equals(List.of("new")));
+    pool.await("the report", info -> info.repair().lostPaths().equals(List.of("new")));
     assertThatThrownBy(() -> pool.root.read("new")).hasMessageContaining("too few intact shards");
 
     pool.mounts.mount("/d2", needed);
-    pool.pool.add("/d2");
+    pool.pool.addDisk("/d2");
     pool.awaitHealthy();
     assertThat(pool.root.read("new")).hasSize(MIB);
   }
@@ -239,13 +239,13 @@ class PoolFaultsIT {
   void oneHalfOfAMirrorDoesNotStartIfTheOtherMayHaveGoneOnAlone() throws Exception {
     use("1+1", 2);
     MemoryDisk first = pool.unplug("/d0").getFirst();
-    pool.root.publish("lock", new byte[] {1});
+    pool.root.writeAtomically("lock", new byte[] {1});
     pool.restart().close();
     MemoryDisk second = pool.mounts.unplug("/d1");
     pool.mounts.mount("/d0", first);
 
     pool.start()
-        .await("the reason", facts -> facts.reason().contains("only on disks that are missing"));
+        .await("the reason", info -> info.reason().contains("only on disks that are missing"));
     pool.mounts.mount("/d1", second);
     assertThat(pool.awaitRoot().root.list()).containsExactly("lock");
   }
@@ -254,17 +254,17 @@ class PoolFaultsIT {
   void withoutRedundancyLargeWritesWaitUntilTheMissingDisksAreGivenUp() throws Exception {
     pool.write("image", MIB);
     pool.unplug("/d0");
-    pool.root.requireRoom(MIB);
+    pool.root.requireSpace(MIB);
     pool.unplug("/d1");
-    assertThat(pool.pool.facts().state()).isEqualTo(PoolFacts.State.RESTORE_ONLY);
-    assertThatThrownBy(() -> pool.root.requireRoom(MIB)).isInstanceOf(NoRedundancyException.class);
-    pool.root.publish("hold", new byte[] {1});
-    assertThatThrownBy(() -> pool.pool.fail("/d2", Pool.Loss.ACCEPTED))
-        .isInstanceOf(RefusedException.class);
+    assertThat(pool.pool.info().state()).isEqualTo(PoolInfo.State.RESTORE_ONLY);
+    assertThatThrownBy(() -> pool.root.requireSpace(MIB)).isInstanceOf(NoRedundancyException.class);
+    pool.root.writeAtomically("hold", new byte[] {1});
+    assertThatThrownBy(() -> pool.pool.failDisk("/d2", Pool.DataLossPolicy.ACCEPTED))
+        .isInstanceOf(BackstayException.class);
 
-    pool.pool.fail("/d0", Pool.Loss.REFUSED);
-    pool.pool.fail("/d1", Pool.Loss.REFUSED);
-    pool.root.requireRoom(MIB);
+    pool.pool.failDisk("/d0", Pool.DataLossPolicy.REFUSED);
+    pool.pool.failDisk("/d1", Pool.DataLossPolicy.REFUSED);
+    pool.root.requireSpace(MIB);
   }
 
   @Test
@@ -272,38 +272,40 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", MIB);
     String shard = pool.shards("/d0").getFirst();
     for (int disk = 0; disk < 6; disk++)
-      pool.rot("/d" + disk, shard, 4096 + disk / 2 * Units.BYTES);
+      pool.rot("/d" + disk, shard, 4096 + disk / 2 * UnitBuffer.BYTES);
     assertThat(pool.pool.verify("image", FAST).shards())
-        .allMatch(
-            one -> one.state() == ObjectReport.State.CORRUPT && one.detail().contains("expected"));
+        .allMatch(one ->
+            one.state() == ObjectCheckReport.State.CORRUPT && one.detail().contains("expected"));
 
     assertContent("image", image);
 
     assertThat(pool.pool.verify("image", FAST).shards())
-        .allMatch(one -> one.state() == ObjectReport.State.OK);
-    assertThat(pool.pool.facts().disks())
-        .allMatch(disk -> disk.state() == PoolFacts.DiskState.SUSPECT);
+        .allMatch(one -> one.state() == ObjectCheckReport.State.OK);
+    assertThat(pool.pool.info().disks())
+        .allMatch(disk -> disk.state() == PoolInfo.DiskState.SUSPECT);
   }
 
   @Test
   void aRepairedShardHasTheChecksumThatItHadBefore() throws Exception {
     pool.write("image", MIB);
     List<Integer> before =
-        pool.pool.verify("image", FAST).shards().stream().map(ObjectReport.Shard::crc32c).toList();
+        pool.pool.verify("image", FAST).shards().stream()
+            .map(ObjectCheckReport.Shard::crc32c)
+            .toList();
     pool.rot("/d0", pool.shards("/d0").getFirst(), 4096);
 
-    List<ObjectReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
+    List<ObjectCheckReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
 
-    assertThat(repaired).anyMatch(one -> one.state() == ObjectReport.State.REPAIRED);
-    assertThat(repaired).map(ObjectReport.Shard::crc32c).isEqualTo(before);
+    assertThat(repaired).anyMatch(one -> one.state() == ObjectCheckReport.State.REPAIRED);
+    assertThat(repaired).map(ObjectCheckReport.Shard::crc32c).isEqualTo(before);
   }
 
   @Test
   void aScrubFindsAFlippedBitInEachKindOfFile() throws Exception {
     byte[] image = pool.write("image", MIB);
-    pool.restart().root.publish("small", new byte[100]);
+    pool.restart().root.writeAtomically("small", new byte[100]);
     for (String kind : List.of("label", "label-copy", "table-.*", "journal-.*", "shards/.*")) {
-      pool.root.publish("small", new byte[100]);
+      pool.root.writeAtomically("small", new byte[100]);
       String file =
           pool.files("/d3").stream().filter(name -> name.matches(kind)).findFirst().orElseThrow();
       pool.rot("/d3", file, 20);
@@ -325,7 +327,7 @@ class PoolFaultsIT {
             .orElseThrow();
     pool.mounts.open("/d0").orElseThrow().delete(table);
     pool.open();
-    pool.await("a new copy", facts -> has("/d0", table));
+    pool.await("a new copy", info -> has("/d0", table));
   }
 
   private boolean has(String path, String file) {
@@ -343,7 +345,12 @@ class PoolFaultsIT {
     pool.close();
     pool.mounts.open("/d0").orElseThrow().child(shard[0]).child(shard[1]).delete(shard[2]);
     try (AppendFile file =
-        pool.mounts.open("/d1").orElseThrow().child(shard[0]).child(shard[1]).append(shard[2])) {
+        pool.mounts
+            .open("/d1")
+            .orElseThrow()
+            .child(shard[0])
+            .child(shard[1])
+            .openForAppend(shard[2])) {
       file.truncate(30_000);
     }
     pool.open();
@@ -362,10 +369,9 @@ class PoolFaultsIT {
 
     assertThat(pool.pool.repair("image", FAST).lostStripes()).isEqualTo(1);
     assertThatThrownBy(() -> pool.root.read("image")).hasMessageContaining("pool:/image");
-    pool.restart()
-        .await("the report", facts -> facts.repair().lostPaths().equals(List.of("image")));
+    pool.restart().await("the report", info -> info.repair().lostPaths().equals(List.of("image")));
 
-    overwrite("image", image, 0, 4 * Units.BYTES);
+    overwrite("image", image, 0, 4 * UnitBuffer.BYTES);
     pool.awaitHealthy();
     assertContent("image", image);
   }
@@ -373,14 +379,14 @@ class PoolFaultsIT {
   @Test
   void aDrainMovesEveryShardWhileTheFileIsWrittenAndNeverLowersTheRedundancy() throws Exception {
     byte[] image = pool.write("image", 6 * MIB);
-    assertThatThrownBy(() -> pool.pool.drain("/d1")).hasMessageContaining("only 5 others");
+    assertThatThrownBy(() -> pool.pool.drainDisk("/d1")).hasMessageContaining("only 5 others");
     addDisk("/spare");
-    pool.pool.drain("/d1");
+    pool.pool.drainDisk("/d1");
     Random random = new Random(1);
-    while (pool.pool.facts().disks().size() > 6) {
-      assertThat(pool.pool.facts().tolerance()).isEqualTo(2);
+    while (pool.pool.info().disks().size() > 6) {
+      assertThat(pool.pool.info().tolerance()).isEqualTo(2);
       if (pool.shards("/d1").isEmpty())
-        pool.await("the disk to leave", facts -> facts.disks().size() == 6);
+        pool.await("the disk to leave", info -> info.disks().size() == 6);
       else overwrite("image", image, random.nextInt(5 * MIB), 70_000);
     }
     assertThat(pool.scrub().repairedUnits()).isZero();
@@ -396,10 +402,10 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", MIB);
     addDisk("/spare");
     pool.unplug("/d4");
-    assertThat(pool.pool.facts().repair().waitingFiles()).isEqualTo(1);
+    assertThat(pool.pool.info().repair().waitingFiles()).isEqualTo(1);
     pool.pool.repairNow();
-    pool.await("the rebuild", facts -> pool.disk("/d4").shards() == 0);
-    pool.pool.fail("/d4", Pool.Loss.REFUSED);
+    pool.await("the rebuild", info -> pool.disk("/d4").shards() == 0);
+    pool.pool.failDisk("/d4", Pool.DataLossPolicy.REFUSED);
     pool.awaitHealthy();
     pool.unplug("/d0", "/d1");
     assertContent("image", image);
@@ -407,13 +413,13 @@ class PoolFaultsIT {
 
   @Test
   void badDisksAreRefusedByNameAndLeftUnchanged() throws Exception {
-    pool.mounts.mount("/used").directory("/").publish("letter", new byte[1]);
+    pool.mounts.mount("/used").directory("/").writeAtomically("letter", new byte[1]);
     try (TestPool other = TestPool.opened("1+0", 1)) {
       other.close();
       pool.mounts.mount("/foreign", other.mounts.unplug("/d0"));
     }
     MemoryDisk older = pool.mounts.disk("/d4").copy();
-    pool.restart().pool.fail("/d5", Pool.Loss.REFUSED);
+    pool.restart().pool.failDisk("/d5", Pool.DataLossPolicy.REFUSED);
     pool.unplug("/d4");
     pool.mounts.mount("/d4", older);
     List<String> changes = new CopyOnWriteArrayList<>();
@@ -436,9 +442,9 @@ class PoolFaultsIT {
     });
 
     reasons.forEach((path, reason) -> {
-      assertThatThrownBy(() -> pool.pool.init(path)).hasMessageContainingAll(path, reason);
-      assertThatThrownBy(() -> pool.pool.add(path))
-          .isInstanceOf(RefusedException.class)
+      assertThatThrownBy(() -> pool.pool.initDisk(path)).hasMessageContainingAll(path, reason);
+      assertThatThrownBy(() -> pool.pool.addDisk(path))
+          .isInstanceOf(BackstayException.class)
           .hasMessageContaining(path);
     });
     assertThat(pool.restart().disk("/d4").detail()).contains("older copy");
@@ -450,18 +456,18 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", MIB);
     pool.write("old", 32 * MIB);
     Directory others = pool.mounts.disk("/d3").directory("/others");
-    try (AppendFile file = others.append("file")) {
+    try (AppendFile file = others.openForAppend("file")) {
       file.allocate(others.usableBytes());
     }
-    assertThatThrownBy(() -> pool.root.requireRoom(MIB)).isInstanceOf(NoSpaceException.class);
+    assertThatThrownBy(() -> pool.root.requireSpace(MIB)).isInstanceOf(NoSpaceException.class);
     assertThatThrownBy(() -> pool.write("new", 24 * MIB)).isInstanceOf(NoSpaceException.class);
     assertThat(pool.scrub().lostStripes()).isZero();
     overwrite("image", image, 0, 4096);
 
     pool.root.delete("new");
     pool.root.delete("old");
-    pool.root.requireRoom(MIB);
-    assertThat(pool.restart().pool.facts().state()).isEqualTo(PoolFacts.State.HEALTHY);
+    pool.root.requireSpace(MIB);
+    assertThat(pool.restart().pool.info().state()).isEqualTo(PoolInfo.State.HEALTHY);
     assertContent("image", image);
   }
 
@@ -490,7 +496,8 @@ class PoolFaultsIT {
 
     pool.await(
         "the reason",
-        facts -> facts.disks().stream().anyMatch(one -> one.detail().equals(MountPoints.TAKEN)));
+        info ->
+            info.disks().stream().anyMatch(one -> one.detail().equals(MountPointRegistry.TAKEN)));
   }
 
   @Test
@@ -502,9 +509,9 @@ class PoolFaultsIT {
 
     pool.await(
         "SMART data of every disk",
-        facts -> facts.disks().stream().noneMatch(one -> one.detail().endsWith("not read yet")));
+        info -> info.disks().stream().noneMatch(one -> one.detail().endsWith("not read yet")));
 
-    assertThat(pool.disk("/d7").state()).isEqualTo(PoolFacts.DiskState.SUSPECT);
+    assertThat(pool.disk("/d7").state()).isEqualTo(PoolInfo.DiskState.SUSPECT);
     assertThat(pool.disk("/d7").detail()).isEqualTo("bad sectors");
     assertThat(pool.disk("/d6").detail()).isEqualTo("SMART unknown: it is asleep");
     assertThat(pool.disk("/d0").detail()).isEmpty();
@@ -516,33 +523,33 @@ class PoolFaultsIT {
       file.write(3L << 40, ByteBuffer.wrap(new byte[] {1}));
       file.flush();
       file.zero(0, 2L << 40);
-      assertThat(file.nextData(0)).isEqualTo(3L << 40);
+      assertThat(file.nextDataOffset(0)).isEqualTo(3L << 40);
     }
-    pool.pool.fail("/d0", Pool.Loss.REFUSED);
+    pool.pool.failDisk("/d0", Pool.DataLossPolicy.REFUSED);
     addDisk("/d0");
     pool.awaitHealthy();
-    assertThat(pool.scrub().readBytes()).isEqualTo(6 * Units.BYTES);
+    assertThat(pool.scrub().readBytes()).isEqualTo(6 * UnitBuffer.BYTES);
   }
 
   @Test
   void manyNamesSurviveCheckpointsMergesAndAReturningDisk() throws Exception {
     Directory volume = pool.root.child("volume");
-    MemoryDisk away = pool.unplug("/d0").getFirst();
+    MemoryDisk unreachable = pool.unplug("/d0").getFirst();
     SortedSet<String> names = new TreeSet<>();
     for (int i = 0; i < 4000; i++) {
-      try (AppendFile file = volume.append("file-" + i)) {
+      try (AppendFile file = volume.openForAppend("file-" + i)) {
         file.append(ByteBuffer.allocate(i % 2000));
       }
       names.add("file-" + i);
       if (i % 3 == 0 && names.remove("file-" + i / 2)) volume.delete("file-" + i / 2);
-      if (i == 3000) pool.mounts.mount("/d0", away);
+      if (i == 3000) pool.mounts.mount("/d0", unreachable);
     }
     pool.awaitHealthy();
     pool.restart().unplug("/d1", "/d2");
 
     assertThat(pool.root.child("volume").list()).isEqualTo(List.copyOf(names));
     assertThat(pool.root.child("volume").sizeBytes("file-3999")).isEqualTo(1999);
-    assertThat(pool.pool.files("", Optional.of("volume/file-3997"), 2))
+    assertThat(pool.pool.listFiles("", Optional.of("volume/file-3997"), 2))
         .containsExactly("volume/file-3998", "volume/file-3999");
     assertThat(pool.scrub().repairedUnits()).isZero();
     pool.root.delete("volume");

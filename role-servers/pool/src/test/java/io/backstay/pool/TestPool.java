@@ -1,19 +1,19 @@
 package io.backstay.pool;
 
-import io.backstay.model.PoolScheme;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErasureScheme;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import io.backstay.twin.JavaErasureCode;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryMounts;
 import io.backstay.twin.MortalTime;
 import io.backstay.twin.OtherGate;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -54,15 +54,15 @@ public final class TestPool implements AutoCloseable {
     List<String> paths = IntStream.range(0, disks).mapToObj(i -> "/d" + i).toList();
     // A small disk has a small reserve, which takes little memory.
     for (String path : paths) mounts.mount(path).capacity(256 * MIB);
-    this.settings = new Pool.Settings("group/a0", PoolScheme.parse(scheme), paths);
+    this.settings = new Pool.Settings("group/a0", ErasureScheme.parse(scheme), paths);
   }
 
   public static TestPool opened(String scheme, int disks) {
     TestPool pool = new TestPool(scheme, disks);
     try {
-      Pool.create(pool.settings, pool.mounts, Time.system());
+      Pool.create(pool.settings, pool.mounts, Env.system());
       return pool.open();
-    } catch (IOException | RefusedException e) {
+    } catch (IOException | BackstayException e) {
       throw new AssertionError(e);
     }
   }
@@ -88,7 +88,7 @@ public final class TestPool implements AutoCloseable {
   }
 
   TestPool awaitRoot() throws IOException {
-    await("the pool to open", facts -> facts.state() != PoolFacts.State.UNAVAILABLE);
+    await("the pool to open", info -> info.state() != PoolInfo.State.UNAVAILABLE);
     try {
       root = pool.awaitRoot();
       return this;
@@ -120,12 +120,12 @@ public final class TestPool implements AutoCloseable {
     for (String path : paths)
       await(
           path + " to be missed",
-          facts -> halts.get() > 0 || disk(path).state() == PoolFacts.DiskState.MISSING);
+          info -> halts.get() > 0 || disk(path).state() == PoolInfo.DiskState.MISSING);
     return disks;
   }
 
-  PoolFacts.Disk disk(String path) {
-    return pool.facts().disks().stream()
+  PoolInfo.Disk disk(String path) {
+    return pool.info().disks().stream()
         .filter(disk -> disk.path().equals(path))
         .findFirst()
         .orElseThrow();
@@ -134,16 +134,16 @@ public final class TestPool implements AutoCloseable {
   public void awaitHealthy() {
     await(
         "a healthy pool",
-        facts -> facts.state() == PoolFacts.State.HEALTHY && facts.repair().queuedFiles() == 0);
+        info -> info.state() == PoolInfo.State.HEALTHY && info.repair().queuedFiles() == 0);
   }
 
-  PoolFacts await(String what, Predicate<PoolFacts> condition) {
+  PoolInfo await(String what, Predicate<PoolInfo> condition) {
     for (int tries = 0; tries < 12_000; tries++) {
-      PoolFacts facts = pool.facts();
-      if (condition.test(facts)) return facts;
+      PoolInfo info = pool.info();
+      if (condition.test(info)) return info;
       LockSupport.parkNanos(5_000_000);
     }
-    throw new AssertionError("waited in vain for %s: %s".formatted(what, pool.facts()));
+    throw new AssertionError("waited in vain for %s: %s".formatted(what, pool.info()));
   }
 
   /** Writes a new, flushed file with random content, and returns that. */
@@ -162,7 +162,7 @@ public final class TestPool implements AutoCloseable {
     Directory top = mounts.open(path).orElseThrow();
     List<String> files =
         new ArrayList<>(top.list().stream().filter(name -> !name.equals("shards")).toList());
-    if (top.has("shards"))
+    if (top.exists("shards"))
       for (String folder : top.child("shards").list())
         for (String name : top.child("shards").child(folder).list())
           files.add("shards/%s/%s".formatted(folder, name));
@@ -178,12 +178,13 @@ public final class TestPool implements AutoCloseable {
   }
 
   /** Scrubs the whole pool. Returns the sums. */
-  public Pool.Scrubbed scrub() throws IOException {
-    Pool.Scrubbed sum = new Pool.Scrubbed(Optional.of(Pool.Cursor.START), 0, 0, 0, 0);
+  public Pool.ScrubStepResult scrub() throws IOException {
+    Pool.ScrubStepResult sum =
+        new Pool.ScrubStepResult(Optional.of(Pool.ScrubCursor.START), 0, 0, 0, 0);
     while (sum.next().isPresent()) {
-      Pool.Scrubbed step = pool.scrub(sum.next().get());
+      Pool.ScrubStepResult step = pool.scrub(sum.next().get());
       sum =
-          new Pool.Scrubbed(
+          new Pool.ScrubStepResult(
               step.next(),
               sum.readBytes() + step.readBytes(),
               sum.fileBytes() + step.fileBytes(),
@@ -204,19 +205,20 @@ public final class TestPool implements AutoCloseable {
     if (time != null) time.processDeath();
   }
 
-  private final class Hasty extends OtherTime {
+  private final class Hasty extends ForwardingEnv {
     Hasty() {
-      super(Time.system());
+      super(Env.system());
     }
 
     @Override
     public void sleep(Duration duration) throws InterruptedException {
-      time.sleep(duration.dividedBy(HASTE));
+      delegate.sleep(duration.dividedBy(HASTE));
     }
 
     @Override
-    public Gate gate() {
-      return new OtherGate(time.gate(), atMost -> impatient ? atMost.dividedBy(10) : atMost);
+    public WakeSignal newSignal() {
+      return new OtherGate(
+          delegate.newSignal(), atMost -> impatient ? atMost.dividedBy(10) : atMost);
     }
   }
 }

@@ -4,20 +4,20 @@ import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffBuilder;
 import io.backstay.diff.DiffDraft;
-import io.backstay.diff.DiffMerge;
 import io.backstay.diff.DiffWriter;
+import io.backstay.diff.MergingDiffReader;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Compression;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Shipping;
-import io.backstay.seam.Time;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackHeader;
+import io.backstay.wlog.PackReadResult;
 import io.backstay.wlog.PackReader;
-import io.backstay.wlog.PackReading;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -28,34 +28,34 @@ import java.util.List;
  * diff is written.
  *
  * <p>Memory use is bounded. The data stays in its receive buffer. However, 32 MiB of log may
- * contain a million discards, so after {@link #STRETCHES_MAX} entries the sorted part is written to
- * a temporary file. At the end, these files are merged.
+ * contain a million discards, so after {@link #EXTENTS_MAX} entries the sorted part is written to a
+ * temporary file. At the end, these files are merged.
  */
 final class IntervalConverter {
   /** Maximum number of extents in memory. Each takes about 100 bytes of heap. */
-  static final int STRETCHES_MAX = 1 << 16;
+  static final int EXTENTS_MAX = 1 << 16;
 
-  private final ProtectionRecord record;
+  private final VolumeRecord record;
   private final Spool spool;
-  private final Time time;
-  private final int stretchesMax;
+  private final Env env;
+  private final int extentsMax;
 
-  IntervalConverter(ProtectionRecord record, Spool spool, Time time) {
-    this(record, spool, time, STRETCHES_MAX);
+  IntervalConverter(VolumeRecord record, Spool spool, Env env) {
+    this(record, spool, env, EXTENTS_MAX);
   }
 
-  IntervalConverter(ProtectionRecord record, Spool spool, Time time, int stretchesMax) {
+  IntervalConverter(VolumeRecord record, Spool spool, Env env, int extentsMax) {
     this.record = record;
     this.spool = spool;
-    this.time = time;
-    this.stretchesMax = stretchesMax;
+    this.env = env;
+    this.extentsMax = extentsMax;
   }
 
   /**
    * @param diff the gids in the file name
    * @param draft the diff's complete data, not durable yet
    */
-  record Converted(DiffSidecar sidecar, Diff diff, DiffDraft draft) implements AutoCloseable {
+  record ConvertedDiff(DiffSidecar sidecar, Diff diff, DiffDraft draft) implements AutoCloseable {
     /** Deletes the draft, unless it already has its final name. */
     @Override
     public void close() throws IOException {
@@ -69,61 +69,61 @@ final class IntervalConverter {
    * @throws MalformedLogException if the interval differs from the log that the storage server
    *     wrote
    */
-  Converted convert(Interval interval, ConversionMemory memory) throws IOException {
-    try (SortedRuns runs = new SortedRuns()) {
+  ConvertedDiff convert(LogInterval interval, ConversionBuffers memory) throws IOException {
+    try (SpillFiles runs = new SpillFiles()) {
       DiffBuilder builder = new DiffBuilder();
       PackReader packs =
-          new PackReader(LogLayout.LOG_BLOCK, interval.salt(), PackReader.Paddings.FILLED);
+          new PackReader(LogLayout.LOG_BLOCK, interval.salt(), PackReader.PaddingMode.FILLED);
       for (long lsid = interval.begin().lsid(); lsid < interval.end().lsid(); ) {
         PackHeader pack = pack(interval, packs, lsid);
         ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlocks());
-        for (LogRecord one : pack.records()) compare(interval, pack, one, data);
+        for (LogRecord one : pack.records()) verifyChecksums(interval, pack, one, data);
         builder.add(pack, data);
-        if (builder.size() > stretchesMax) spill(interval, memory, builder, runs);
+        if (builder.size() > extentsMax) spill(interval, memory, builder, runs);
         lsid = pack.nextLsid();
       }
       if (runs.isEmpty()) return write(interval, memory, builder::writeTo);
       spill(interval, memory, builder, runs);
-      try (DiffMerge merge = runs.merged()) {
+      try (MergingDiffReader merge = runs.merge()) {
         return write(interval, memory, merge::writeTo);
       }
     }
   }
 
   private void spill(
-      Interval interval, ConversionMemory memory, DiffBuilder builder, SortedRuns runs)
+      LogInterval interval, ConversionBuffers memory, DiffBuilder builder, SpillFiles runs)
       throws IOException {
     runs.add(write(interval, memory, builder::writeTo));
     builder.clear();
   }
 
-  private interface Content {
+  private interface ContentWriter {
     void writeTo(DiffWriter out) throws IOException;
   }
 
-  private Converted write(Interval interval, ConversionMemory memory, Content content)
+  private ConvertedDiff write(LogInterval interval, ConversionBuffers memory, ContentWriter content)
       throws IOException {
-    DiffDraft draft = spool.files().draft(memory.gathered());
+    DiffDraft draft = spool.files().createDraft(memory.writeBuffer());
     boolean written = false;
     try (SortedDiffWriter writer =
         new SortedDiffWriter(
-            draft, interval.session().uuid(), compression(), time, memory.packs())) {
+            draft, interval.session().uuid(), compression(), env, memory.packBuffers())) {
       content.writeTo(writer);
       writer.finish();
       draft.finish();
       DiffSidecar sidecar = sidecar(interval, writer);
       written = true;
-      return new Converted(sidecar, sidecar.diff(!interval.begin().explicit()), draft);
+      return new ConvertedDiff(sidecar, sidecar.toDiff(!interval.begin().explicit()), draft);
     } finally {
       if (!written) draft.close();
     }
   }
 
   private Compression compression() {
-    return record.shipping().orElse(Shipping.NONE).compression();
+    return record.shipping().orElse(ShippingSettings.NONE).compression();
   }
 
-  private DiffSidecar sidecar(Interval interval, SortedDiffWriter writer) {
+  private DiffSidecar sidecar(LogInterval interval, SortedDiffWriter writer) {
     Snap from = Snap.clean(interval.begin().gid());
     Snap to = Snap.clean(interval.end().gid());
     return new DiffSidecar(
@@ -138,28 +138,29 @@ final class IntervalConverter {
         record.version(),
         record.archives(),
         writer.fileBytes(),
-        writer.packs(),
+        writer.packAddresses(),
         writer.checksums());
   }
 
-  private static PackHeader pack(Interval interval, PackReader packs, long lsid)
+  private static PackHeader pack(LogInterval interval, PackReader packs, long lsid)
       throws MalformedLogException {
-    PackReading reading = packs.read(blocks(interval, lsid, 1), lsid);
-    if (!(reading instanceof PackReading.Pack(PackHeader pack)))
-      throw damaged(interval, lsid, reading.toString());
+    PackReadResult reading = packs.read(blocks(interval, lsid, 1), lsid);
+    if (!(reading instanceof PackReadResult.Pack(PackHeader pack)))
+      throw damagedError(interval, lsid, reading.toString());
     if (pack.nextLsid() > interval.end().lsid())
-      throw damaged(interval, lsid, "a pack that ends at " + pack.nextLsid());
+      throw damagedError(interval, lsid, "a pack that ends at " + pack.nextLsid());
     return pack;
   }
 
-  private static void compare(Interval interval, PackHeader pack, LogRecord record, ByteBuffer data)
+  private static void verifyChecksums(
+      LogInterval interval, PackHeader pack, LogRecord record, ByteBuffer data)
       throws MalformedLogException {
     int at = (record.lsidLocal() - 1) * LogLayout.LOG_BLOCK;
-    if (!record.matches(data.slice(at, record.dataBytes()), interval.salt()))
-      throw damaged(interval, pack.lsidOf(record), record + " has damaged data");
+    if (!record.matchesChecksum(data.slice(at, record.dataBytes()), interval.salt()))
+      throw damagedError(interval, pack.lsidOf(record), record + " has damaged data");
   }
 
-  private static ByteBuffer blocks(Interval interval, long lsid, int count) {
+  private static ByteBuffer blocks(LogInterval interval, long lsid, int count) {
     return interval
         .log()
         .slice(
@@ -167,7 +168,7 @@ final class IntervalConverter {
             count * LogLayout.LOG_BLOCK);
   }
 
-  private static MalformedLogException damaged(Interval interval, long lsid, String found) {
+  private static MalformedLogException damagedError(LogInterval interval, long lsid, String found) {
     return new MalformedLogException(
         "the log from %s to %s, lsid %d: %s"
             .formatted(interval.begin(), interval.end(), lsid, found));

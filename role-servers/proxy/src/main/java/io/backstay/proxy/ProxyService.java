@@ -1,15 +1,15 @@
 package io.backstay.proxy;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeKind;
-import io.backstay.server.CommandRights;
-import io.backstay.server.DestroyCheck;
-import io.backstay.server.RoleParts;
+import io.backstay.model.VolumeRecord;
+import io.backstay.server.CommandAuthoriser;
+import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.RoleService;
-import io.backstay.volume.Operations;
-import io.backstay.volume.VolumeStore;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationExecutor;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.FindNewestCut;
@@ -17,129 +17,131 @@ import io.backstay.wire.Message;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * The proxy role. Its main path: {@link WlogIntake} receives the log of a volume in intervals,
+ * The proxy role. Its main path: {@link WlogIngest} receives the log of a volume in intervals,
  * {@link IntervalConverter} converts each to a diff, {@link Spool} stores it, and {@link
  * WdiffSender} sends it to each archive.
  */
 public final class ProxyService implements RoleService {
-  private final RoleParts parts;
-  private final VolumeStore<ProxyVolume> store;
-  private final CommandRights rights;
-  private final ProxyVolumes volumes;
-  private final WlogIntakes intakes;
-  private final Operations<ProxyVolume> operations;
+  private final ServerContext context;
+  private final VolumeMetadataStore<ProxyVolumeMetadata> store;
+  private final CommandAuthoriser authoriser;
+  private final ProxyVolumeRegistry volumes;
+  private final WlogIngestRegistry ingests;
+  private final OperationExecutor<ProxyVolumeMetadata> operations;
 
   /** An interval ends once it reaches 32 MiB; its last pack may add up to 4 MiB (rule M1). */
   static final int INTERVAL_BYTES_MAX = 36 << 20;
 
-  public ProxyService(RoleParts parts) throws IOException {
-    this(parts, INTERVAL_BYTES_MAX);
+  public ProxyService(ServerContext context) throws IOException {
+    this(context, INTERVAL_BYTES_MAX);
   }
 
   /**
    * @param intervalBytesMax maximum size of the log between two cuts
    */
-  public ProxyService(RoleParts parts, int intervalBytesMax) throws IOException {
-    this.parts = parts;
-    this.store = new VolumeStore<>(parts.directory(), ProxyVolume.class, ProxyVolume::unknown);
-    this.rights = new CommandRights(parts.servers(), volume -> store.get(volume).record());
-    this.volumes = new ProxyVolumes(parts, store);
-    this.intakes = new WlogIntakes(parts, volumes, intervalBytesMax);
+  public ProxyService(ServerContext context, int intervalBytesMax) throws IOException {
+    this.context = context;
+    this.store =
+        new VolumeMetadataStore<>(
+            context.directory(), ProxyVolumeMetadata.class, ProxyVolumeMetadata::unknown);
+    this.authoriser =
+        new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
+    this.volumes = new ProxyVolumeRegistry(context, store);
+    this.ingests = new WlogIngestRegistry(context, volumes, intervalBytesMax);
     this.operations =
-        new Operations<>(
-            parts,
+        new OperationExecutor<>(
+            context,
             store,
-            new ProxyOperations(parts, store, volumes, intakes),
-            new DestroyCheck(parts.servers()));
+            new ProxyOperationHandler(context, store, volumes, ingests),
+            new DestroyAuthoriser(context.servers()));
   }
 
   @Override
   public void start() throws IOException {
     store.load();
-    parts.crashes().load();
-    parts.uses().begin(List.of());
+    context.crashLoopBreaker().load();
+    context.pathClaims().replaceAll(List.of());
     volumes.start();
     operations.resume();
   }
 
   @Override
-  public void measure(MeterRegistry registry) {
-    SpoolMeters meters = new SpoolMeters(volumes, parts.time(), registry);
-    operations.measure(registry, meters::refresh);
+  public void registerMetrics(MeterRegistry registry) {
+    SpoolMetrics meters = new SpoolMetrics(volumes, context.env(), registry);
+    operations.registerMetrics(registry, meters::refresh);
   }
 
   @Override
-  public List<Stability.Delayed> delayed() {
-    return parts.crashes().delayed();
+  public List<StabilityInfo.DelayedWork> delayedWork() {
+    return context.crashLoopBreaker().delayedWork();
   }
 
   @Override
   public void stop() throws InterruptedException {
-    parts.crashes().stop();
+    context.crashLoopBreaker().stop();
     operations.stop();
-    for (OpenVolume volume : volumes.all()) intakes.displace(volume.name());
+    for (VolumeForwarder volume : volumes.all()) ingests.stopTransfers(volume.name());
     volumes.close();
   }
 
   @Override
-  public Reply answer(Peer peer, Command command)
-      throws RefusedException, IOException, InterruptedException {
-    rights.require(peer, command);
+  public Reply handle(Peer peer, Command command)
+      throws BackstayException, IOException, InterruptedException {
+    authoriser.authorise(peer, command);
     return switch (command) {
-      case Command.ForOperations operation -> operations.answer(operation);
+      case Command.ForOperations operation -> operations.handle(operation);
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
                   .filter(volume -> list.includes(volume.volume()))
-                  .filter(volume -> volume.state() == ProxyVolume.State.STARTED)
-                  .map(this::facts)
+                  .filter(volume -> volume.state() == ProxyVolumeMetadata.State.STARTED)
+                  .map(this::info)
                   .toList());
       case Command.Kick kick -> {
-        volumes.find(kick.volume()).ifPresent(OpenVolume::kick);
+        volumes.find(kick.volume()).ifPresent(VolumeForwarder::kick);
         yield new Reply.Done();
       }
       case FindNewestCut find -> {
-        Optional<OpenVolume> volume = volumes.find(find.volume());
+        Optional<VolumeForwarder> volume = volumes.find(find.volume());
         yield new NewestCut(
             volume.isEmpty() ? Optional.empty() : volume.get().spool().newestCut(find.session()));
       }
       default ->
-          throw new RefusedException(
-              RefusalCode.UNSUPPORTED,
+          throw new BackstayException(
+              ErrorCode.UNSUPPORTED,
               "a proxy does not support " + command.getClass().getSimpleName());
     };
   }
 
-  private Reply.VolumeFacts facts(ProxyVolume volume) {
-    return new Reply.VolumeFacts(
+  private Reply.VolumeInfo info(ProxyVolumeMetadata volume) {
+    return new Reply.VolumeInfo(
         volume.volume(),
         VolumeKind.LOGGED,
-        volume.record().map(ProtectionRecord::sizeBytes).orElse(0L),
+        volume.record().map(VolumeRecord::sizeBytes).orElse(0L),
         volume.state().name(),
-        volume.record().map(ProtectionRecord::version).orElse(0L),
+        volume.record().map(VolumeRecord::version).orElse(0L),
         volume.ledger().epoch(),
-        operations.kindsRunning(volume.volume()).stream().map(kind -> kind.word()).toList(),
+        operations.runningKinds(volume.volume()).stream().map(kind -> kind.externalName()).toList(),
         List.of(),
         Optional.empty(),
-        volumes.find(volume.volume()).map(OpenVolume::facts),
+        volumes.find(volume.volume()).map(VolumeForwarder::info),
         Optional.empty());
   }
 
   /** Receives the log of a volume. */
   @Override
-  public void converse(Channel channel, Message opening)
-      throws RefusedException, IOException, InterruptedException {
+  public void handleTransfer(Channel channel, Message opening)
+      throws BackstayException, IOException, InterruptedException {
     if (!(opening instanceof Message.OpenWlog open))
-      throw new RefusedException(
-          RefusalCode.UNSUPPORTED,
-          "a proxy does not accept a " + opening.getClass().getSimpleName());
-    intakes.take(channel, open);
+      throw new BackstayException(
+          ErrorCode.UNSUPPORTED, "a proxy does not accept a " + opening.getClass().getSimpleName());
+    ingests.accept(channel, open);
   }
 }

@@ -1,13 +1,13 @@
 package io.backstay.proxy;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
-import io.backstay.proxy.IntervalConverter.Converted;
+import io.backstay.model.LogSession;
+import io.backstay.proxy.IntervalConverter.ConvertedDiff;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
-import io.backstay.space.Forecast;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
+import io.backstay.space.FillForecast;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.time.Instant;
@@ -38,65 +38,65 @@ final class Spool {
   private static final int RECENT_MAX = 32;
 
   /** Write a bookmark after this many acknowledgements for diffs that remain in the spool. */
-  static final int BOOKMARK_EVERY = 256;
+  static final int BOOKMARK_INTERVAL = 256;
 
   private final SpoolFiles files;
-  private final Time time;
-  private final Unreadable<DiffId> unreadable;
-  private final Guard lock = new Guard();
+  private final Env time;
+  private final ReadFailureTracker<DiffId> failureTracker;
+  private final CloseableLock lock = new CloseableLock();
 
   /**
    * Serialises the creation, inspection and deletion of diff files, because a diff may arrive again
    * while it is being deleted. Acquire this before {@code lock}.
    */
-  private final Guard changing = new Guard();
+  private final CloseableLock changeLock = new CloseableLock();
 
-  private final DiffIds diffs;
-  private final DiffIds unwanted = new DiffIds();
+  private final DiffIdSet diffs;
+  private final DiffIdSet unwanted = new DiffIdSet();
   private final Map<String, Recipient> recipients = new TreeMap<>();
-  private final Set<String> awaited = new TreeSet<>();
+  private final Set<String> laggingArchives = new TreeSet<>();
   private final LinkedHashMap<DiffId, SpooledDiff> recent = new LinkedHashMap<>(16, 0.75f, true);
-  private final AtomicInteger losses = new AtomicInteger();
+  private final AtomicInteger lostCount = new AtomicInteger();
   private long bytes;
-  private long goneBytes;
+  private long removedBytes;
 
   private final class Recipient {
-    final Gate arrivals = time.gate();
+    final WakeSignal arrivalSignal = time.newSignal();
 
     /** The diffs that the archive no longer needs from this proxy. */
-    final DiffIds settled = new DiffIds();
+    final DiffIdSet settled = new DiffIdSet();
 
     /** The diffs that the archive acknowledged before the restart, according to its bookmark. */
-    final DiffIds bookmarked = new DiffIds();
+    final DiffIdSet bookmarked = new DiffIdSet();
 
     long settledBytes;
     int sinceBookmark;
 
-    DiffIds wanted() {
+    DiffIdSet pending() {
       return diffs.without(settled);
     }
 
-    Optional<DiffId> oldestLacking() {
-      return wanted().without(bookmarked).first();
+    Optional<DiffId> oldestMissing() {
+      return pending().without(bookmarked).first();
     }
 
-    void unsettle(DiffId id, long fileBytes) {
+    void requeue(DiffId id, long fileBytes) {
       if (settled.remove(id)) settledBytes = settled.isEmpty() ? 0 : settledBytes - fileBytes;
     }
   }
 
-  private Spool(SpoolFiles files, SpoolFiles.Found found, Time time) {
+  private Spool(SpoolFiles files, SpoolFiles.ScanResult scanResult, Env time) {
     this.files = files;
     this.time = time;
-    this.unreadable = new Unreadable<>(time);
-    this.diffs = found.diffs();
-    this.bytes = found.bytes();
+    this.failureTracker = new ReadFailureTracker<>(time);
+    this.diffs = scanResult.diffs();
+    this.bytes = scanResult.bytes();
   }
 
   /** Opens the spool, including any diffs left from before the restart. */
-  static Spool open(String volume, Directory directory, Time time) throws IOException {
+  static Spool open(String volume, Directory directory, Env time) throws IOException {
     SpoolFiles files = new SpoolFiles(volume, directory);
-    Spool spool = new Spool(files, files.find(), time);
+    Spool spool = new Spool(files, files.scan(), time);
     files
         .bookmarks()
         .forEach((archive, bookmark) ->
@@ -115,23 +115,23 @@ final class Spool {
   }
 
   /** Stores a diff. Syncs the data first, then the sidecar, then the wdiff's name. */
-  void add(Converted made) throws IOException {
-    made.draft().sync();
-    try (var _ = changing.hold()) {
-      files.publish(made);
-      arrived(SpooledDiff.of(made.sidecar()));
+  void add(ConvertedDiff converted) throws IOException {
+    converted.draft().sync();
+    try (var _ = changeLock.acquire()) {
+      files.publish(converted);
+      signalArrival(SpooledDiff.of(converted.sidecar()));
     }
   }
 
-  private void arrived(SpooledDiff diff) {
-    try (var _ = lock.hold()) {
+  private void signalArrival(SpooledDiff diff) {
+    try (var _ = lock.acquire()) {
       if (diffs.add(diff.id())) bytes += diff.fileBytes();
-      remember(diff);
-      recipients.values().forEach(recipient -> recipient.arrivals.open());
+      cache(diff);
+      recipients.values().forEach(recipient -> recipient.arrivalSignal.signal());
     }
   }
 
-  private SpooledDiff remember(SpooledDiff diff) {
+  private SpooledDiff cache(SpooledDiff diff) {
     recent.put(diff.id(), diff);
     if (recent.size() > RECENT_MAX) recent.pollFirstEntry();
     return diff;
@@ -139,48 +139,49 @@ final class Spool {
 
   /**
    * The diff with this id. Empty if the spool does not have it. A diff whose files turn out to be
-   * damaged, or stay unreadable for minutes, is treated as {@link #lost}.
+   * damaged, or stay unreadable for minutes, is treated as {@link #markLost}.
    *
    * @throws IOException if its files cannot be read at the moment
    */
   Optional<SpooledDiff> find(DiffId id) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (!diffs.contains(id) || recent.containsKey(id)) return Optional.ofNullable(recent.get(id));
     }
-    try (var _ = changing.hold()) {
+    try (var _ = changeLock.acquire()) {
       if (!locked(() -> diffs.contains(id))) return Optional.empty();
       try {
-        SpooledDiff diff = SpooledDiff.of(files.examine(id));
-        unreadable.succeeded(id);
-        return Optional.of(locked(() -> remember(diff)));
+        SpooledDiff diff = SpooledDiff.of(files.readAndValidate(id));
+        failureTracker.recordSuccess(id);
+        return Optional.of(locked(() -> cache(diff)));
       } catch (IOException e) {
-        if (!(e instanceof SpoolFiles.DamagedException) && !unreadable.failed(id)) throw e;
-        lost(id, String.valueOf(e.getMessage()));
+        if (!(e instanceof SpoolFiles.DamagedException) && !failureTracker.recordFailure(id))
+          throw e;
+        markLost(id, String.valueOf(e.getMessage()));
         return Optional.empty();
       }
     }
   }
 
   /** The newest cut of this session in the spool (rule P3). */
-  Optional<Cut> newestCut(Session session) throws IOException {
+  Optional<Cut> newestCut(LogSession session) throws IOException {
     for (Optional<DiffId> id; (id = locked(() -> diffs.last(session.number()))).isPresent(); ) {
       if (find(id.get()).isEmpty()) continue;
       DiffSidecar sidecar = files.sidecar(id.get());
-      return Optional.of(sidecar.end())
+      return Optional.of(sidecar.endCut())
           .filter(_ -> sidecar.session().uuid().equals(session.uuid()));
     }
     return Optional.empty();
   }
 
   /** A gate that opens when a new diff arrives that the archive may need. */
-  Gate arrivals(String archive) {
-    return locked(() -> recipient(archive).arrivals);
+  WakeSignal arrivalSignal(String archive) {
+    return locked(() -> recipient(archive).arrivalSignal);
   }
 
-  Optional<DiffId> next(String archive) {
-    try (var _ = lock.hold()) {
+  Optional<DiffId> nextToSend(String archive) {
+    try (var _ = lock.acquire()) {
       Recipient recipient = recipient(archive);
-      return recipient.oldestLacking().or(() -> recipient.wanted().first());
+      return recipient.oldestMissing().or(() -> recipient.pending().first());
     }
   }
 
@@ -189,9 +190,9 @@ final class Spool {
    * bookmark, the archive may lack other diffs too, for example because its disk was rolled back.
    * In that case, diffs before the bookmark are no longer deferred.
    */
-  void lacks(String archive, DiffId id) {
-    try (var _ = lock.hold()) {
-      DiffIds bookmarked = recipient(archive).bookmarked;
+  void markMissing(String archive, DiffId id) {
+    try (var _ = lock.acquire()) {
+      DiffIdSet bookmarked = recipient(archive).bookmarked;
       if (bookmarked.contains(id)) bookmarked.clear();
     }
   }
@@ -205,10 +206,10 @@ final class Spool {
   record Backlog(int diffs, long bytes, Optional<Instant> oldest) {}
 
   Backlog backlog(String archive) {
-    Optional<Instant> oldest = locked(() -> recipient(archive).oldestLacking()).flatMap(this::time);
-    try (var _ = lock.hold()) {
+    Optional<Instant> oldest = locked(() -> recipient(archive).oldestMissing()).flatMap(this::time);
+    try (var _ = lock.acquire()) {
       Recipient recipient = recipient(archive);
-      int wanted = recipient.wanted().size();
+      int wanted = recipient.pending().size();
       return wanted == 0
           ? new Backlog(0, 0, Optional.empty())
           : new Backlog(wanted, Math.max(0, bytes - recipient.settledBytes), oldest);
@@ -224,14 +225,14 @@ final class Spool {
   }
 
   /** The diffs that {@code archive} still needs and {@code other} has acknowledged. */
-  DiffIds waitingFor(String archive, String other) {
+  DiffIdSet pendingFor(String archive, String other) {
     return locked(
         () -> recipient(other).settled.without(recipient(archive).settled).without(unwanted));
   }
 
   /** Current or previous archives that still need diffs that another archive has acknowledged. */
-  Set<String> awaited() {
-    return locked(() -> new TreeSet<>(awaited));
+  Set<String> laggingArchives() {
+    return locked(() -> new TreeSet<>(laggingArchives));
   }
 
   /**
@@ -241,96 +242,98 @@ final class Spool {
    * @param archives the volume's current archives; archives assigned to the volume when the diff
    *     arrived also count (rule X2)
    */
-  void delivered(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
-    try (var _ = changing.hold()) {
-      Fate fate = fate(diff, archive, archives);
-      if (fate == Fate.STAYS) {
+  void markDelivered(SpooledDiff diff, String archive, Collection<String> archives)
+      throws IOException {
+    try (var _ = changeLock.acquire()) {
+      Disposition disposition = disposition(diff, archive, archives);
+      if (disposition == Disposition.KEEP) {
         dueBookmark(archive, diff.id()).ifPresent(id -> files.writeBookmark(archive, id));
         return;
       }
       boolean gone = false;
       try {
-        if (fate == Fate.IS_PUT_ASIDE) files.moveAside(diff);
+        if (disposition == Disposition.QUARANTINE) files.quarantineRejected(diff);
         else files.delete(diff);
         gone = true;
       } finally {
-        if (gone) forget(diff.id(), diff.fileBytes());
+        if (gone) remove(diff.id(), diff.fileBytes());
         else offerAgain(diff, archive);
       }
     }
   }
 
   /** Handles a permanent refusal. The diff is quarantined once no other archive needs it. */
-  void refused(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
+  void markRejected(SpooledDiff diff, String archive, Collection<String> archives)
+      throws IOException {
     locked(() -> diffs.contains(diff.id()) && unwanted.add(diff.id()));
-    delivered(diff, archive, archives);
+    markDelivered(diff, archive, archives);
   }
 
-  private enum Fate {
-    STAYS,
-    GOES,
-    IS_PUT_ASIDE
+  private enum Disposition {
+    KEEP,
+    DELETE,
+    QUARANTINE
   }
 
-  private Fate fate(SpooledDiff diff, String archive, Collection<String> archives) {
-    try (var _ = lock.hold()) {
+  private Disposition disposition(SpooledDiff diff, String archive, Collection<String> archives) {
+    try (var _ = lock.acquire()) {
       DiffId id = diff.id();
-      if (!diffs.contains(id)) return Fate.STAYS;
+      if (!diffs.contains(id)) return Disposition.KEEP;
       Recipient recipient = recipient(archive);
       if (recipient.settled.add(id)) recipient.settledBytes += diff.fileBytes();
       Set<String> missing = new TreeSet<>(archives);
       missing.addAll(diff.archives());
       missing.removeIf(one -> recipient(one).settled.contains(id));
-      awaited.addAll(missing);
-      if (!missing.isEmpty()) return Fate.STAYS;
-      return unwanted.contains(id) ? Fate.IS_PUT_ASIDE : Fate.GOES;
+      laggingArchives.addAll(missing);
+      if (!missing.isEmpty()) return Disposition.KEEP;
+      return unwanted.contains(id) ? Disposition.QUARANTINE : Disposition.DELETE;
     }
   }
 
   /** The archive's new bookmark, if it is time to write one. */
   private Optional<DiffId> dueBookmark(String archive, DiffId acknowledged) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       Recipient recipient = recipient(archive);
-      if (recipient.bookmarked.contains(acknowledged) || ++recipient.sinceBookmark < BOOKMARK_EVERY)
-        return Optional.empty();
+      if (recipient.bookmarked.contains(acknowledged)
+          || ++recipient.sinceBookmark < BOOKMARK_INTERVAL) return Optional.empty();
       recipient.sinceBookmark = 0;
-      return recipient.oldestLacking().or(() -> Optional.of(acknowledged));
+      return recipient.oldestMissing().or(() -> Optional.of(acknowledged));
     }
   }
 
   /** Called when the diff's files are damaged: this proxy cannot deliver it to any archive. */
-  void lost(DiffId id, String why) throws IOException {
-    try (var _ = changing.hold()) {
+  void markLost(DiffId id, String reason) throws IOException {
+    try (var _ = changeLock.acquire()) {
       if (!locked(() -> diffs.contains(id))) return;
-      long foundBytes = files.setAside(id, why);
+      long foundBytes = files.quarantineDamaged(id, reason);
       // Count the loss first, so that no other thread mistakes the missing diff for a delivered
       // one.
-      losses.incrementAndGet();
-      forget(id, locked(() -> recent.containsKey(id) ? recent.get(id).fileBytes() : foundBytes));
+      lostCount.incrementAndGet();
+      remove(id, locked(() -> recent.containsKey(id) ? recent.get(id).fileBytes() : foundBytes));
     }
   }
 
   /** Number of diffs lost since this process started. */
-  int losses() {
-    return losses.get();
+  int lostCount() {
+    return lostCount.get();
   }
 
-  private void forget(DiffId id, long fileBytes) {
-    unreadable.succeeded(id);
-    try (var _ = lock.hold()) {
+  private void remove(DiffId id, long fileBytes) {
+    failureTracker.recordSuccess(id);
+    try (var _ = lock.acquire()) {
       diffs.remove(id);
       recent.remove(id);
       unwanted.remove(id);
       for (Recipient recipient : recipients.values()) {
-        recipient.unsettle(id, fileBytes);
+        recipient.requeue(id, fileBytes);
         recipient.bookmarked.remove(id);
       }
       // A damaged file's size may be wrong, so reset the total when the spool is empty.
       long gone = diffs.isEmpty() ? bytes : Math.min(bytes, fileBytes);
       bytes -= gone;
-      goneBytes += gone;
+      removedBytes += gone;
       if (!diffs.isEmpty()) return;
-      awaited.clear();
+      laggingArchives.clear();
       recipients.values().forEach(recipient -> recipient.sinceBookmark = 0);
     }
     files.deleteBookmarks();
@@ -341,12 +344,14 @@ final class Spool {
    * answer triggers another attempt.
    */
   private void offerAgain(SpooledDiff diff, String archive) {
-    try (var _ = lock.hold()) {
-      recipient(archive).unsettle(diff.id(), diff.fileBytes());
+    try (var _ = lock.acquire()) {
+      recipient(archive).requeue(diff.id(), diff.fileBytes());
     }
   }
 
-  /** The gid up to which all archives have the session's log, unless diffs were {@link #lost}. */
+  /**
+   * The gid up to which all archives have the session's log, unless diffs were {@link #markLost}.
+   */
   long archivedUpTo(int session, long receivedGid) {
     return locked(() ->
         diffs.first(session).map(id -> Math.min(id.gid() - 1, receivedGid)).orElse(receivedGid));
@@ -356,9 +361,9 @@ final class Spool {
     return locked(diffs::size);
   }
 
-  void sample(Forecast forecast) {
-    try (var _ = lock.hold()) {
-      forecast.sample(bytes + goneBytes, goneBytes, time.nanos());
+  void sampleGrowth(FillForecast forecast) {
+    try (var _ = lock.acquire()) {
+      forecast.addSample(bytes + removedBytes, removedBytes, time.nanoTime());
     }
   }
 
@@ -367,7 +372,7 @@ final class Spool {
   }
 
   private <T> T locked(Supplier<T> action) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return action.get();
     }
   }

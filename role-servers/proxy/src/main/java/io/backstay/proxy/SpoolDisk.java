@@ -1,8 +1,8 @@
 package io.backstay.proxy;
 
 import io.backstay.seam.Directory;
-import io.backstay.space.Forecast;
-import io.backstay.wire.DiskFacts;
+import io.backstay.space.FillForecast;
+import io.backstay.wire.DiskInfo;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.Optional;
@@ -12,7 +12,7 @@ import java.util.Optional;
  *
  * @param volumes a live view of all volumes
  */
-record SpoolDisk(Directory directory, Collection<OpenVolume> volumes) {
+record SpoolDisk(Directory directory, Collection<VolumeForwarder> volumes) {
   /** A wdiff and its sidecar. */
   private static final int INODES_PER_DIFF = 2;
 
@@ -34,10 +34,10 @@ record SpoolDisk(Directory directory, Collection<OpenVolume> volumes) {
   /** Time until the disk is full at the current rate. Empty if it is not filling up. */
   Optional<Long> secondsToFull() {
     try {
-      long growth = volumes.stream().mapToLong(OpenVolume::growth).sum();
+      long growth = volumes.stream().mapToLong(VolumeForwarder::growthRate).sum();
       if (growth <= 0) return Optional.empty();
-      long kept = DiskFacts.freeBytesMin(directory.totalBytes());
-      return Forecast.secondsToFull(directory.usableBytes() - kept, growth);
+      long kept = DiskInfo.freeBytesMin(directory.totalBytes());
+      return FillForecast.secondsToFull(directory.usableBytes() - kept, growth);
     } catch (IOException e) {
       return Optional.empty();
     }

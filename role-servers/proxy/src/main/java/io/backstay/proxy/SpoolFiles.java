@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffDraft;
-import io.backstay.proxy.IntervalConverter.Converted;
+import io.backstay.proxy.IntervalConverter.ConvertedDiff;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 final class SpoolFiles {
   private static final Logger LOG = LoggerFactory.getLogger(SpoolFiles.class);
-  private static final String ASIDE = "aside-";
+  private static final String QUARANTINE_PREFIX = "aside-";
   private static final String DAMAGED = "damaged-";
   private static final String BOOKMARK = "bookmark-";
   private static final String TEMPORARY = ".tmp";
@@ -46,7 +46,7 @@ final class SpoolFiles {
   private final Directory directory;
   private final AtomicLong drafts = new AtomicLong();
   private final Set<String> bookmarks = ConcurrentHashMap.newKeySet();
-  private final AtomicInteger aside = new AtomicInteger();
+  private final AtomicInteger quarantined = new AtomicInteger();
 
   SpoolFiles(String volume, Directory directory) {
     this.volume = volume;
@@ -63,16 +63,16 @@ final class SpoolFiles {
   /**
    * @param bytes total size of the wdiff files
    */
-  record Found(DiffIds diffs, long bytes) {}
+  record ScanResult(DiffIdSet diffs, long bytes) {}
 
   /**
    * Finds the diffs left from before the restart, using only file names. Incomplete files are
    * removed: they were never acknowledged. A wdiff without a sidecar is quarantined.
    */
-  Found find() throws IOException {
+  ScanResult scan() throws IOException {
     directory.sync();
-    DiffIds diffs = new DiffIds();
-    DiffIds described = new DiffIds();
+    DiffIdSet diffs = new DiffIdSet();
+    DiffIdSet described = new DiffIdSet();
     directory.scan(name -> {
       DiffId.ofSidecar(name)
           .ifPresent(id -> {
@@ -80,10 +80,10 @@ final class SpoolFiles {
             described.add(withoutSession(id.gid()));
           });
       if (name.endsWith(TEMPORARY)) directory.delete(name);
-      else if (name.startsWith(ASIDE)) aside.incrementAndGet();
+      else if (name.startsWith(QUARANTINE_PREFIX)) quarantined.incrementAndGet();
       else if (name.startsWith(BOOKMARK)) bookmarks.add(name);
     });
-    DiffIds wdiffs = new DiffIds();
+    DiffIdSet wdiffs = new DiffIdSet();
     AtomicLong bytes = new AtomicLong();
     directory.scan(name -> {
       Optional<Diff> diff = Diff.parse(name);
@@ -92,7 +92,7 @@ final class SpoolFiles {
       if (id.hasGidsOf(diff.get()) && described.contains(id)) {
         wdiffs.add(id);
         bytes.addAndGet(sizeOrZero(name));
-      } else setAside(name, "it has no sidecar");
+      } else quarantineDamaged(name, "it has no sidecar");
     });
     // A sidecar without a wdiff means that the diff never got its final name, or that all archives
     // already have it.
@@ -102,7 +102,7 @@ final class SpoolFiles {
       diffs.remove(id);
     }
     if (diffs.isEmpty()) deleteBookmarks();
-    return new Found(diffs, bytes.get());
+    return new ScanResult(diffs, bytes.get());
   }
 
   /** The id for a wdiff file, whose name does not include the session. */
@@ -124,10 +124,10 @@ final class SpoolFiles {
    *
    * @throws DamagedException if the check fails; any other error may be transient
    */
-  DiffSidecar examine(DiffId id) throws IOException {
+  DiffSidecar readAndValidate(DiffId id) throws IOException {
     DiffSidecar sidecar = sidecar(id);
     String name = SpooledDiff.of(sidecar).diff().fileName();
-    if (!directory.has(name)) throw new DamagedException(name + " is missing");
+    if (!directory.exists(name)) throw new DamagedException(name + " is missing");
     long bytes = directory.sizeBytes(name);
     if (bytes == sidecar.fileBytes()) return sidecar;
     throw new DamagedException(
@@ -136,11 +136,11 @@ final class SpoolFiles {
 
   DiffSidecar sidecar(DiffId id) throws IOException {
     String name = id.sidecarName();
-    if (!directory.has(name)) throw new DamagedException(name + " is missing");
+    if (!directory.exists(name)) throw new DamagedException(name + " is missing");
     byte[] content = directory.read(name);
     DiffSidecar sidecar;
     try {
-      sidecar = DiffSidecar.decodeTwice(name, content);
+      sidecar = DiffSidecar.decodeFile(name, content);
     } catch (IOException e) {
       throw new DamagedException(String.valueOf(e.getMessage()));
     }
@@ -155,15 +155,15 @@ final class SpoolFiles {
    *
    * @return the size of its wdiff; 0 if unknown
    */
-  long setAside(DiffId id, String why) throws IOException {
+  long quarantineDamaged(DiffId id, String reason) throws IOException {
     long bytes = 0;
-    LOG.error("volume {}: the diff for {} is damaged: {}", volume, id.sidecarName(), why);
+    LOG.error("volume {}: the diff for {} is damaged: {}", volume, id.sidecarName(), reason);
     for (String name : wdiffNames(id)) {
       bytes += sizeOrZero(name);
-      setAside(name, "its diff is damaged");
+      quarantineDamaged(name, "its diff is damaged");
     }
     directory.sync();
-    if (directory.has(id.sidecarName()))
+    if (directory.exists(id.sidecarName()))
       directory.rename(id.sidecarName(), DAMAGED + id.sidecarName());
     return bytes;
   }
@@ -181,9 +181,9 @@ final class SpoolFiles {
     return names;
   }
 
-  private void setAside(String wdiff, String why) throws IOException {
-    if (!directory.has(wdiff)) return;
-    LOG.error("volume {}: {} was quarantined: {}", volume, wdiff, why);
+  private void quarantineDamaged(String wdiff, String reason) throws IOException {
+    if (!directory.exists(wdiff)) return;
+    LOG.error("volume {}: {} was quarantined: {}", volume, wdiff, reason);
     directory.rename(wdiff, DAMAGED + wdiff);
   }
 
@@ -192,15 +192,15 @@ final class SpoolFiles {
    *
    * @throws IOException if the files are temporarily unreadable but may be intact
    */
-  Optional<String> damage(SpooledDiff diff) throws IOException {
+  Optional<String> findDamage(SpooledDiff diff) throws IOException {
     DiffSidecar sidecar;
     try {
-      sidecar = examine(diff.id());
+      sidecar = readAndValidate(diff.id());
     } catch (DamagedException e) {
       return Optional.of(e.getMessage());
     }
     try (BlockDevice device = open(diff)) {
-      ByteBuffer block = BufferPool.aligned(Payload.CHECKSUM_BLOCK);
+      ByteBuffer block = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
       for (long at = 0; at < sidecar.fileBytes(); at += Payload.CHECKSUM_BLOCK) {
         int length = (int) Math.min(Payload.CHECKSUM_BLOCK, sidecar.fileBytes() - at);
         device.read(at, block.clear().limit(length));
@@ -211,8 +211,8 @@ final class SpoolFiles {
     }
   }
 
-  void requireRoom(long wdiffBytes) throws IOException {
-    directory.requireRoom(wdiffBytes);
+  void requireSpace(long wdiffBytes) throws IOException {
+    directory.requireSpace(wdiffBytes);
   }
 
   /**
@@ -220,15 +220,15 @@ final class SpoolFiles {
    *
    * @param memory owned by the caller, who must keep it until the draft is finished
    */
-  DiffDraft draft(ByteBuffer memory) throws IOException {
+  DiffDraft createDraft(ByteBuffer memory) throws IOException {
     String name = "draft-%d%s".formatted(drafts.incrementAndGet(), TEMPORARY);
     return new DiffDraft(directory, name, memory);
   }
 
   /** Publishes an already durable draft: the sidecar first, then the wdiff. */
-  void publish(Converted made) throws IOException {
-    directory.publish(made.sidecar().fileName(), made.sidecar().encodeTwice());
-    made.draft().rename(made.diff().fileName());
+  void publish(ConvertedDiff converted) throws IOException {
+    directory.writeAtomically(converted.sidecar().fileName(), converted.sidecar().encodeFile());
+    converted.draft().rename(converted.diff().fileName());
     directory.sync();
   }
 
@@ -251,27 +251,27 @@ final class SpoolFiles {
    * Quarantines the wdiff by renaming it, since it may be too large to copy. Its sidecar is deleted
    * as in {@link #delete}.
    */
-  void moveAside(SpooledDiff diff) throws IOException {
+  void quarantineRejected(SpooledDiff diff) throws IOException {
     String name = diff.diff().fileName();
     // An earlier, interrupted attempt may have renamed it already.
-    if (directory.has(name)) directory.rename(name, ASIDE + name);
-    aside.incrementAndGet();
+    if (directory.exists(name)) directory.rename(name, QUARANTINE_PREFIX + name);
+    quarantined.incrementAndGet();
     LOG.warn("volume {}: {} was quarantined because no archive accepts it", volume, name);
     delete(diff);
   }
 
   /** Number of quarantined diffs that have not been deleted. */
-  int setAsideCount() {
-    int known = aside.get();
+  int quarantineCount() {
+    int known = quarantined.get();
     if (known == 0) return 0;
     AtomicInteger found = new AtomicInteger();
     try {
-      directory.scan(name -> found.addAndGet(name.startsWith(ASIDE) ? 1 : 0));
+      directory.scan(name -> found.addAndGet(name.startsWith(QUARANTINE_PREFIX) ? 1 : 0));
     } catch (IOException e) {
       LOG.warn("volume {}: cannot count the quarantined diffs: {}", volume, e.toString());
       return known;
     }
-    aside.compareAndSet(known, found.get());
+    quarantined.compareAndSet(known, found.get());
     return found.get();
   }
 
@@ -294,7 +294,7 @@ final class SpoolFiles {
   void writeBookmark(String archive, DiffId id) {
     bookmarks.add(BOOKMARK + archive);
     try {
-      directory.publish(BOOKMARK + archive, id.sidecarName().getBytes(US_ASCII));
+      directory.writeAtomically(BOOKMARK + archive, id.sidecarName().getBytes(US_ASCII));
     } catch (IOException e) {
       LOG.warn("volume {}: could not write the bookmark for {}: {}", volume, archive, e.toString());
     }

@@ -1,14 +1,14 @@
 package io.backstay.proxy;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
-import io.backstay.seam.Delays;
-import io.backstay.seam.Gate;
-import io.backstay.server.RoleParts;
-import io.backstay.transfer.Pace;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.ExponentialBackoff;
+import io.backstay.seam.WakeSignal;
+import io.backstay.server.ServerContext;
+import io.backstay.transfer.RateLimiter;
 import io.backstay.transfer.WdiffTransfer;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
@@ -31,39 +31,39 @@ import org.slf4j.LoggerFactory;
  */
 final class WdiffSender implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(WdiffSender.class);
-  private static final Duration LOOK = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
   private static final Duration RETRY_MIN = Duration.ofMillis(500);
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
-  private final RoleParts parts;
-  private final OpenVolume volume;
+  private final ServerContext context;
+  private final VolumeForwarder volume;
   private final String archive;
-  private final Gate arrivals;
-  private final Gate kicked;
-  private final UnneededDiffs relief;
+  private final WakeSignal arrivals;
+  private final WakeSignal kicked;
+  private final SpoolEvictor evictor;
   private Thread thread;
 
-  private Optional<OpenVolume.Idle> told = Optional.empty();
+  private Optional<VolumeForwarder.IdleReport> reportedIdle = Optional.empty();
   private volatile boolean stopped;
   private volatile Optional<Instant> failingSince = Optional.empty();
-  private volatile Optional<String> trouble = Optional.empty();
+  private volatile Optional<String> error = Optional.empty();
   private Optional<Channel> open = Optional.empty();
-  private final Unreadable<SpooledDiff> unreadable;
+  private final ReadFailureTracker<SpooledDiff> failureTracker;
 
-  private WdiffSender(RoleParts parts, OpenVolume volume, String archive) {
-    this.parts = parts;
+  private WdiffSender(ServerContext context, VolumeForwarder volume, String archive) {
+    this.context = context;
     this.volume = volume;
     this.archive = archive;
-    this.arrivals = volume.spool().arrivals(archive);
-    this.kicked = parts.time().gate();
-    this.unreadable = new Unreadable<>(parts.time());
-    this.relief = new UnneededDiffs(parts, volume, archive);
+    this.arrivals = volume.spool().arrivalSignal(archive);
+    this.kicked = context.env().newSignal();
+    this.failureTracker = new ReadFailureTracker<>(context.env());
+    this.evictor = new SpoolEvictor(context, volume, archive);
   }
 
-  static WdiffSender begin(RoleParts parts, OpenVolume volume, String archive) {
-    WdiffSender sender = new WdiffSender(parts, volume, archive);
+  static WdiffSender start(ServerContext context, VolumeForwarder volume, String archive) {
+    WdiffSender sender = new WdiffSender(context, volume, archive);
     String name = "send diffs of %s to %s".formatted(volume.name(), archive);
-    sender.thread = parts.time().fork(name, sender);
+    sender.thread = context.env().fork(name, sender);
     return sender;
   }
 
@@ -71,12 +71,12 @@ final class WdiffSender implements Runnable {
   public void run() {
     try {
       for (Duration delay = RETRY_MIN; !stopped; ) {
-        if (next().isEmpty() && idle().isEmpty() && !isFailing()) {
-          arrivals.await(LOOK);
+        if (next().isEmpty() && idleReport().isEmpty() && !isFailing()) {
+          arrivals.await(POLL_INTERVAL);
           continue;
         }
-        boolean moved = converse();
-        delay = moved ? RETRY_MIN : Delays.longer(delay, RETRY_MAX);
+        boolean moved = runConnection();
+        delay = moved ? RETRY_MIN : ExponentialBackoff.nextDelay(delay, RETRY_MAX);
         if (!stopped) kicked.await(delay);
       }
     } catch (InterruptedException e) {
@@ -85,48 +85,48 @@ final class WdiffSender implements Runnable {
   }
 
   private Optional<DiffId> next() {
-    return volume.spool().next(archive);
+    return volume.spool().nextToSend(archive);
   }
 
   /** The newest idle report for the volume, if it has not been sent yet. */
-  private Optional<OpenVolume.Idle> idle() {
-    return volume.idle().filter(now -> !told.equals(Optional.of(now)));
+  private Optional<VolumeForwarder.IdleReport> idleReport() {
+    return volume.idleReport().filter(now -> !reportedIdle.equals(Optional.of(now)));
   }
 
   /** Runs one conversation. Returns whether the archive accepted any diff. */
-  private boolean converse() throws InterruptedException {
+  private boolean runConnection() throws InterruptedException {
     boolean moved = false;
-    try (Channel channel = parts.dial(archive)) {
+    try (Channel channel = context.dial(archive)) {
       if (!isOpen(channel)) return false;
       long recordVersion = volume.recordVersion();
-      begin(channel);
-      Pace pace = new Pace(parts.time(), this::bytesPerSecondMax);
+      start(channel);
+      RateLimiter rateLimiter = new RateLimiter(context.env(), this::bytesPerSecondMax);
       // A new record needs a new conversation, so that both sides use the newest one (rule M3).
       while (!stopped && volume.recordVersion() == recordVersion) {
-        relief.look();
+        evictor.poll();
         Optional<DiffId> next = next();
         if (next.isPresent()) {
           Optional<SpooledDiff> diff = volume.spool().find(next.get());
           if (diff.isEmpty()) continue; // The diff was damaged and has been removed from the spool.
-          if (!offer(channel, diff.get(), pace)) return moved;
+          if (!offer(channel, diff.get(), rateLimiter)) return moved;
           moved = true;
-          succeeded();
-        } else if (idle().isPresent()) {
-          say(channel, idle().get());
-          succeeded();
+          recordSuccess();
+        } else if (idleReport().isPresent()) {
+          sendMessage(channel, idleReport().get());
+          recordSuccess();
         } else {
-          succeeded();
-          arrivals.await(LOOK);
+          recordSuccess();
+          arrivals.await(POLL_INTERVAL);
         }
       }
-    } catch (RefusedException e) {
-      failed(e.refusal().message());
+    } catch (BackstayException e) {
+      recordFailure(e.error().message());
     } catch (IOException e) {
-      if (!stopped) failed(String.valueOf(e.getMessage()));
+      if (!stopped) recordFailure(String.valueOf(e.getMessage()));
     } catch (RuntimeException | OutOfMemoryError e) {
       // Keep this thread alive, or no more diffs would be sent. Memory may become available again
       // later.
-      failed(e.toString());
+      recordFailure(e.toString());
       LOG.error("volume {}: sending diffs to {} failed", volume.name(), archive, e);
     }
     return moved;
@@ -136,10 +136,10 @@ final class WdiffSender implements Runnable {
   private long bytesPerSecondMax() {
     long limit =
         volume
-            .known()
+            .metadata()
             .record()
-            .flatMap(ProtectionRecord::shipping)
-            .map(Shipping::diffBytesPerSecondMax)
+            .flatMap(VolumeRecord::shipping)
+            .map(ShippingSettings::diffBytesPerSecondMax)
             .orElse(0L);
     return limit > 0 && volume.isDiskHalfFull() ? 0 : limit;
   }
@@ -149,37 +149,39 @@ final class WdiffSender implements Runnable {
     return !stopped;
   }
 
-  private void begin(Channel channel) throws RefusedException, IOException, InterruptedException {
-    Signed signed = volume.known().signed().orElseThrow(() -> new IOException("it was cleared"));
+  private void start(Channel channel) throws BackstayException, IOException, InterruptedException {
+    SignedContent signed =
+        volume.metadata().signed().orElseThrow(() -> new IOException("it was cleared"));
     channel.send(Frame.of(new Message.OpenWdiffs(signed)));
     switch (channel.receive().message()) {
-      case Message.WdiffsReady(Optional<Signed> newer) -> {
-        if (newer.isPresent()) take(newer.get());
+      case Message.WdiffsReady(Optional<SignedContent> newer) -> {
+        if (newer.isPresent()) updateRecord(newer.get());
       }
-      case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
+      case Message.Response(Reply.Refused refused) -> throw new BackstayException(refused.error());
       case Message other ->
-          throw new IOException("unexpected reply to an offer of diffs: " + other.words());
+          throw new IOException("unexpected reply to an offer of diffs: " + other.description());
     }
   }
 
-  private void take(Signed newer) throws RefusedException, IOException {
-    ProtectionRecord record = parts.records().check(newer);
-    volume.take(newer, record);
+  private void updateRecord(SignedContent newer) throws BackstayException, IOException {
+    VolumeRecord record = context.recordVerifier().verify(newer);
+    volume.updateRecord(newer, record);
   }
 
   /**
    * @return whether to continue with the next diff
    */
-  private boolean offer(Channel channel, SpooledDiff diff, Pace pace)
-      throws RefusedException, IOException, InterruptedException {
-    WdiffTransfer transfer = new WdiffTransfer(channel, parts.pool(), pace, () -> stopped);
+  private boolean offer(Channel channel, SpooledDiff diff, RateLimiter rateLimiter)
+      throws BackstayException, IOException, InterruptedException {
+    WdiffTransfer transfer =
+        new WdiffTransfer(channel, context.bufferPool(), rateLimiter, () -> stopped);
     WdiffVerdict verdict;
     try {
       verdict =
           transfer.offer(
               volume.spool().files().sidecar(diff.id()),
               () -> {
-                volume.spool().lacks(archive, diff.id());
+                volume.spool().markMissing(archive, diff.id());
                 return volume.spool().files().open(diff);
               });
     } catch (ChannelClosedException e) {
@@ -189,7 +191,7 @@ final class WdiffSender implements Runnable {
       return false;
     }
     boolean isDamaged = verdict.verdict() == WdiffVerdict.Verdict.DAMAGED;
-    return isDamaged && isLost(diff) || settle(diff, verdict);
+    return isDamaged && isLost(diff) || handleVerdict(diff, verdict);
   }
 
   /**
@@ -199,32 +201,32 @@ final class WdiffSender implements Runnable {
    * lost.
    */
   private boolean isLost(SpooledDiff diff) throws IOException {
-    Optional<String> damage = damage(diff);
+    Optional<String> damage = findDamage(diff);
     if (damage.isEmpty()) return false;
-    volume.spool().lost(diff.id(), damage.get());
-    unreadable.succeeded(diff);
-    volume.moved().open();
+    volume.spool().markLost(diff.id(), damage.get());
+    failureTracker.recordSuccess(diff);
+    volume.progressSignal().signal();
     return true;
   }
 
-  private Optional<String> damage(SpooledDiff diff) throws IOException {
+  private Optional<String> findDamage(SpooledDiff diff) throws IOException {
     try {
-      Optional<String> damage = volume.spool().files().damage(diff);
-      unreadable.succeeded(diff);
+      Optional<String> damage = volume.spool().files().findDamage(diff);
+      failureTracker.recordSuccess(diff);
       return damage;
     } catch (IOException e) {
-      if (!unreadable.failed(diff)) throw e;
+      if (!failureTracker.recordFailure(diff)) throw e;
       return Optional.of("it cannot be read: " + e.getMessage());
     }
   }
 
-  private boolean settle(SpooledDiff diff, WdiffVerdict verdict)
-      throws RefusedException, IOException {
+  private boolean handleVerdict(SpooledDiff diff, WdiffVerdict verdict)
+      throws BackstayException, IOException {
     List<String> archives = volume.record().archives();
     return switch (verdict.verdict()) {
       case HAVE_IT -> {
-        volume.spool().delivered(diff, archive, archives);
-        volume.moved().open();
+        volume.spool().markDelivered(diff, archive, archives);
+        volume.progressSignal().signal();
         yield true;
       }
       case CLOSED_SESSION -> {
@@ -234,7 +236,7 @@ final class WdiffSender implements Runnable {
             archive,
             diff.id().session(),
             verdict.found());
-        yield never(diff, archives, RefusalCode.LOG_DIVERGED, verdict.found());
+        yield rejectPermanently(diff, archives, ErrorCode.LOG_DIVERGED, verdict.found());
       }
       case GID_CONFLICT -> {
         LOG.error(
@@ -243,11 +245,11 @@ final class WdiffSender implements Runnable {
             archive,
             diff.diff(),
             verdict.found());
-        yield never(diff, archives, RefusalCode.SOURCE_OUTDATED, verdict.found());
+        yield rejectPermanently(diff, archives, ErrorCode.SOURCE_OUTDATED, verdict.found());
       }
       case NEWER_RECORD -> false;
       case STOPPED, TOO_SMALL, UNKNOWN_VOLUME, NO_SPACE, DAMAGED -> {
-        failed("%s: %s".formatted(verdict.verdict().word(), verdict.found()));
+        recordFailure("%s: %s".formatted(verdict.verdict().externalName(), verdict.found()));
         yield false;
       }
       case ACCEPT -> throw new IllegalStateException("no last word");
@@ -255,28 +257,29 @@ final class WdiffSender implements Runnable {
   }
 
   /** Notifies the storage server before removing the diff, to prevent an immediate resend. */
-  private boolean never(SpooledDiff diff, List<String> archives, RefusalCode code, String found)
-      throws IOException {
-    volume.contradicted(diff.id().session(), code, "%s: %s".formatted(archive, found));
-    volume.spool().refused(diff, archive, archives);
+  private boolean rejectPermanently(
+      SpooledDiff diff, List<String> archives, ErrorCode code, String found) throws IOException {
+    volume.recordConflict(diff.id().session(), code, "%s: %s".formatted(archive, found));
+    volume.spool().markRejected(diff, archive, archives);
     return true;
   }
 
-  private void say(Channel channel, OpenVolume.Idle idle) throws IOException, InterruptedException {
+  private void sendMessage(Channel channel, VolumeForwarder.IdleReport idle)
+      throws IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffIdle(idle.session(), idle.gid(), idle.at())));
-    told = Optional.of(idle);
+    reportedIdle = Optional.of(idle);
   }
 
-  private void succeeded() {
+  private void recordSuccess() {
     failingSince = Optional.empty();
-    trouble = Optional.empty();
+    error = Optional.empty();
   }
 
   /** Sets the reason first, so that any thread that sees the failure also sees the reason. */
-  private void failed(String reason) {
-    trouble = Optional.of(reason);
+  private void recordFailure(String reason) {
+    error = Optional.of(reason);
     if (failingSince.isEmpty()) {
-      failingSince = Optional.of(parts.time().now());
+      failingSince = Optional.of(context.env().now());
       LOG.warn("volume {}: {} is not accepting diffs: {}", volume.name(), archive, reason);
     }
   }
@@ -287,8 +290,8 @@ final class WdiffSender implements Runnable {
 
   /** Retries immediately if the last attempt failed. */
   void kick() {
-    kicked.open();
-    arrivals.open();
+    kicked.signal();
+    arrivals.signal();
   }
 
   void stop() {
@@ -309,9 +312,9 @@ final class WdiffSender implements Runnable {
     thread.join();
   }
 
-  Reply.Delivery facts() {
+  Reply.DeliveryInfo info() {
     Spool.Backlog backlog = volume.spool().backlog(archive);
-    return new Reply.Delivery(
-        archive, backlog.diffs(), backlog.bytes(), backlog.oldest(), failingSince, trouble);
+    return new Reply.DeliveryInfo(
+        archive, backlog.diffs(), backlog.bytes(), backlog.oldest(), failingSince, error);
   }
 }

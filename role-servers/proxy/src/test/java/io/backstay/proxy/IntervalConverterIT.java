@@ -6,14 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.diff.DiffInput;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Session;
-import io.backstay.model.Shipping;
+import io.backstay.model.LogSession;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
-import io.backstay.proxy.IntervalConverter.Converted;
+import io.backstay.model.VolumeRecord;
+import io.backstay.proxy.IntervalConverter.ConvertedDiff;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -32,23 +32,23 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class IntervalConverterIT {
-  private static final Session SESSION =
-      new Session(1, new SessionUuid(1, 2), Optional.of(5L), 100);
+  private static final LogSession SESSION =
+      new LogSession(1, new SessionUuid(1, 2), Optional.of(5L), 100);
   private static final int SALT = 77;
   private static final int MIB_SECTORS = 2048;
 
   private final MemoryDisk disk = new MemoryDisk();
   private final Directory directory = disk.directory("/spool");
   private final Random random = new Random(3);
-  private final ByteBuffer log = BufferPool.aligned(ProxyService.INTERVAL_BYTES_MAX);
+  private final ByteBuffer log = BufferPool.allocateAligned(ProxyService.INTERVAL_BYTES_MAX);
   private long lsid = 100;
 
   @Test
   void theWdiffIsTheSameHoweverManyThreadsCompress() throws Exception {
     for (int i = 0; i < 60; i++) writes(20);
-    byte[] alone = converted(1, IntervalConverter.STRETCHES_MAX);
+    byte[] alone = converted(1, IntervalConverter.EXTENTS_MAX);
     assertThat(alone.length).isGreaterThan(3 << 20);
-    assertThat(converted(4, IntervalConverter.STRETCHES_MAX)).isEqualTo(alone);
+    assertThat(converted(4, IntervalConverter.EXTENTS_MAX)).isEqualTo(alone);
   }
 
   @Test
@@ -57,7 +57,7 @@ class IntervalConverterIT {
       writes(5);
       discards(10, 64, 1 + random.nextInt(40));
     }
-    assertThat(converted(2, 50)).isEqualTo(converted(2, IntervalConverter.STRETCHES_MAX));
+    assertThat(converted(2, 50)).isEqualTo(converted(2, IntervalConverter.EXTENTS_MAX));
   }
 
   /**
@@ -69,7 +69,7 @@ class IntervalConverterIT {
     int packs = 600;
     for (int i = 0; i < packs; i++) discards(127, 1 << 17, 31 * MIB_SECTORS);
     Spool spool = spool();
-    try (Converted made = convert(spool, 2, IntervalConverter.STRETCHES_MAX)) {
+    try (ConvertedDiff made = convert(spool, 2, IntervalConverter.EXTENTS_MAX)) {
       assertThat(made.sidecar().fileBytes()).isGreaterThan(70L << 20);
       spool.add(made);
       SortedDiffReader reader =
@@ -88,7 +88,7 @@ class IntervalConverterIT {
   void onlyTheWdiffAndItsSidecarRemain() throws Exception {
     for (int i = 0; i < 10; i++) discards(20, 64, 3);
     Spool spool = spool();
-    try (Converted made = convert(spool, 2, 50)) {
+    try (ConvertedDiff made = convert(spool, 2, 50)) {
       spool.add(made);
       assertThat(directory.list())
           .containsExactlyInAnyOrder(made.diff().fileName(), made.sidecar().fileName());
@@ -105,30 +105,30 @@ class IntervalConverterIT {
     assertThat(directory.list()).isEmpty();
   }
 
-  private byte[] converted(int compressors, int stretchesMax) throws Exception {
+  private byte[] converted(int compressors, int extentsMax) throws Exception {
     Spool spool = spool();
-    try (Converted made = convert(spool, compressors, stretchesMax)) {
+    try (ConvertedDiff made = convert(spool, compressors, extentsMax)) {
       made.draft().rename("converted");
       return directory.read("converted");
     }
   }
 
   private Spool spool() throws IOException {
-    return Spool.open("vol0", directory, Time.system());
+    return Spool.open("vol0", directory, Env.system());
   }
 
-  private Converted convert(Spool spool, int compressors, int stretchesMax) throws Exception {
-    BufferPool pool = new BufferPool(1, ConversionMemory.bytes(compressors));
-    try (ConversionMemory memory = new ConversionMemory(pool.take(), compressors)) {
-      return new IntervalConverter(record(), spool, Time.system(), stretchesMax)
+  private ConvertedDiff convert(Spool spool, int compressors, int extentsMax) throws Exception {
+    BufferPool pool = new BufferPool(1, ConversionBuffers.bytes(compressors));
+    try (ConversionBuffers memory = new ConversionBuffers(pool.acquire(), compressors)) {
+      return new IntervalConverter(record(), spool, Env.system(), extentsMax)
           .convert(interval(), memory);
     }
   }
 
-  private Interval interval() throws InterruptedException {
-    BufferPool.Lease lease = new BufferPool(1, ProxyService.INTERVAL_BYTES_MAX).take();
+  private LogInterval interval() throws InterruptedException {
+    BufferPool.Lease lease = new BufferPool(1, ProxyService.INTERVAL_BYTES_MAX).acquire();
     lease.buffer().put(log.duplicate().flip()).flip();
-    return new Interval(SESSION, SALT, cut(100, 5), cut(lsid, 6), lease);
+    return new LogInterval(SESSION, SALT, cut(100, 5), cut(lsid, 6), lease);
   }
 
   private static Cut cut(long lsid, long gid) {
@@ -142,8 +142,8 @@ class IntervalConverterIT {
         Optional.empty());
   }
 
-  private static ProtectionRecord record() {
-    return ProtectionRecord.builder()
+  private static VolumeRecord record() {
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(VolumeKind.LOGGED)
@@ -153,7 +153,7 @@ class IntervalConverterIT {
         .archives(List.of("a0"))
         .primary("a0")
         .log(Optional.of(Brief.logPlan("/log", 32 << 20, 1 << 20)))
-        .shipping(Optional.of(Shipping.by(List.of("p0"))))
+        .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
         .build();
   }
 

@@ -9,11 +9,11 @@ import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
-import io.backstay.proxy.IntervalConverter.Converted;
+import io.backstay.model.LogSession;
+import io.backstay.proxy.IntervalConverter.ConvertedDiff;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
@@ -36,8 +36,9 @@ import org.junit.jupiter.api.Test;
 
 class SpoolTest {
   private static final List<String> ARCHIVES = List.of("a0");
-  private static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
-  private static final int BACKLOG = Spool.BOOKMARK_EVERY + 10;
+  private static final LogSession SESSION =
+      new LogSession(1, new SessionUuid(1, 2), Optional.of(0L), 0);
+  private static final int BACKLOG = Spool.BOOKMARK_INTERVAL + 10;
   private final MemoryDisk disk = new MemoryDisk();
 
   /**
@@ -48,10 +49,10 @@ class SpoolTest {
   void aLossOfPowerLeavesNoWdiffWithoutItsSidecar() throws IOException {
     Random random = new Random(1);
     for (int i = 0; i < 100; i++) {
-      Spool spool = Spool.open("vol0", directory(), Time.system());
+      Spool spool = Spool.open("vol0", directory(), Env.system());
       add(spool, 2L * i);
       SpooledDiff delivered = next(spool, "a0");
-      spool.delivered(delivered, "a0", ARCHIVES);
+      spool.markDelivered(delivered, "a0", ARCHIVES);
       disk.powerLoss(random);
       assertThat(withoutSidecar()).isEmpty();
     }
@@ -62,7 +63,7 @@ class SpoolTest {
    */
   @Test
   void aDiffThatArrivesAgainDuringItsDeletionIsIntact() throws Exception {
-    Spool spool = Spool.open("vol0", directory(), Time.system());
+    Spool spool = Spool.open("vol0", directory(), Env.system());
     add(spool, 6);
     List<Thread> again = new ArrayList<>();
     disk.beforeEachOperation(operation -> {
@@ -73,47 +74,47 @@ class SpoolTest {
       while (again.getFirst().isAlive() && again.getFirst().getState() != Thread.State.WAITING)
         Thread.onSpinWait();
     });
-    spool.delivered(next(spool, "a0"), "a0", ARCHIVES);
+    spool.markDelivered(next(spool, "a0"), "a0", ARCHIVES);
     again.getFirst().join();
     assertThat(withoutSidecar()).isEmpty();
-    assertThat(spool.files().sidecar(next(spool, "a0").id()).end()).isEqualTo(cut(7));
+    assertThat(spool.files().sidecar(next(spool, "a0").id()).endCut()).isEqualTo(cut(7));
     spool.files().open(next(spool, "a0")).close();
   }
 
   /** Rule X2. Regression test: after a disk error, the diff was kept but never offered again. */
   @Test
   void aDiffThatCannotBeQuarantinedIsOfferedAgain() throws IOException {
-    Spool spool = Spool.open("vol0", directory(), Time.system());
+    Spool spool = Spool.open("vol0", directory(), Env.system());
     add(spool, 6);
     SpooledDiff refused = next(spool, "a0");
     disk.failNextFlush("/spool");
-    assertThatThrownBy(() -> spool.refused(refused, "a0", ARCHIVES))
+    assertThatThrownBy(() -> spool.markRejected(refused, "a0", ARCHIVES))
         .isInstanceOf(IOException.class);
     assertThat(next(spool, "a0")).isEqualTo(refused);
-    spool.refused(refused, "a0", ARCHIVES);
-    assertThat(spool.files().setAsideCount()).isEqualTo(1);
+    spool.markRejected(refused, "a0", ARCHIVES);
+    assertThat(spool.files().quarantineCount()).isEqualTo(1);
   }
 
   /** Administrators delete the file manually. Regression test: status kept showing it forever. */
   @Test
   void aQuarantinedDiffIsKeptUntilItIsDeletedManually() throws IOException {
-    Spool spool = Spool.open("vol0", directory(), Time.system());
+    Spool spool = Spool.open("vol0", directory(), Env.system());
     add(spool, 6);
     SpooledDiff refused = next(spool, "a0");
-    spool.refused(refused, "a0", ARCHIVES);
+    spool.markRejected(refused, "a0", ARCHIVES);
     String name = "aside-" + refused.diff().fileName();
     assertThat(directory().list()).containsExactly(name);
-    spool = Spool.open("vol0", directory(), Time.system());
-    assertThat(spool.files().setAsideCount()).isEqualTo(1);
-    assertThat(spool.next("a0")).isEmpty();
+    spool = Spool.open("vol0", directory(), Env.system());
+    assertThat(spool.files().quarantineCount()).isEqualTo(1);
+    assertThat(spool.nextToSend("a0")).isEmpty();
     directory().delete(name);
-    assertThat(spool.files().setAsideCount()).isZero();
+    assertThat(spool.files().quarantineCount()).isZero();
   }
 
   /** Regression test: the whole spool failed to open, so none of the volume's diffs were sent. */
   @Test
   void aPermanentlyUnreadableFileDoesNotBlockTheOthers() throws IOException {
-    Spool spool = Spool.open("vol0", directory(), Time.system());
+    Spool spool = Spool.open("vol0", directory(), Env.system());
     add(spool, 6);
     add(spool, 8);
     SpooledDiff bad = next(spool, "a0");
@@ -125,7 +126,7 @@ class SpoolTest {
         .isInstanceOf(IOException.class);
     time.advance(Duration.ofMinutes(2));
     assertThat(again.find(bad.id())).isEmpty();
-    assertThat(again.losses()).isEqualTo(1);
+    assertThat(again.lostCount()).isEqualTo(1);
     assertThat(next(again, "a0").id().gid()).isEqualTo(9);
     assertThat(directory().list())
         .contains("damaged-" + bad.diff().fileName(), "damaged-" + bad.id().sidecarName());
@@ -137,12 +138,12 @@ class SpoolTest {
   void aDiffThatWasDamagedDuringARestartDoesNotCountAsStored() throws IOException {
     Spool spool = open();
     for (int gid = 0; gid < 2; gid++) add(spool, gid);
-    directory().publish(next(spool, "a0").diff().fileName(), new byte[100]);
-    directory().publish(new DiffId(1, 2).sidecarName(), new byte[100]);
+    directory().writeAtomically(next(spool, "a0").diff().fileName(), new byte[100]);
+    directory().writeAtomically(new DiffId(1, 2).sidecarName(), new byte[100]);
     spool = open();
     assertThat(spool.find(new DiffId(1, 1))).isEmpty();
     assertThat(spool.newestCut(SESSION)).isEmpty();
-    assertThat(spool.losses()).isEqualTo(2);
+    assertThat(spool.lostCount()).isEqualTo(2);
     assertThat(spool.bytes()).isZero();
     assertThat(directory().list()).hasSize(4).allMatch(name -> name.startsWith("damaged-"));
   }
@@ -157,8 +158,8 @@ class SpoolTest {
     });
     Spool spool = open();
     assertThat(reads).isEmpty();
-    assertThat(spool.next("a0")).contains(new DiffId(1, Spool.BOOKMARK_EVERY + 1));
-    assertThat(spool.backlog("a0").oldest()).contains(cut(Spool.BOOKMARK_EVERY + 1).time());
+    assertThat(spool.nextToSend("a0")).contains(new DiffId(1, Spool.BOOKMARK_INTERVAL + 1));
+    assertThat(spool.backlog("a0").oldest()).contains(cut(Spool.BOOKMARK_INTERVAL + 1).time());
     assertThat(spool.backlog("a1"))
         .isEqualTo(new Spool.Backlog(BACKLOG, 8192L * BACKLOG, Optional.of(cut(1).time())));
   }
@@ -171,8 +172,8 @@ class SpoolTest {
     assertThat(deliverAll(spool, "a1")).isEqualTo(BACKLOG);
     assertThat(spool.count()).isEqualTo(BACKLOG);
     assertThat(spool.archivedUpTo(1, BACKLOG)).isZero();
-    spool.lacks("a0", new DiffId(1, 1));
-    assertThat(spool.next("a0")).contains(new DiffId(1, 1));
+    spool.markMissing("a0", new DiffId(1, 1));
+    assertThat(spool.nextToSend("a0")).contains(new DiffId(1, 1));
     assertThat(deliverAll(spool, "a0")).isEqualTo(BACKLOG);
     assertThat(directory().list()).isEmpty();
   }
@@ -182,7 +183,7 @@ class SpoolTest {
     for (String content : List.of("1-999998-999999.side", "garbage", "")) {
       Spool spool = open();
       for (int gid = 0; gid < 3; gid++) add(spool, gid);
-      directory().publish("bookmark-a0", content.getBytes(US_ASCII));
+      directory().writeAtomically("bookmark-a0", content.getBytes(US_ASCII));
       assertThat(deliverAll(open(), "a1")).isEqualTo(3);
       spool = open();
       assertThat(deliverAll(spool, "a0") + deliverAll(spool, "a1")).isEqualTo(6);
@@ -199,17 +200,17 @@ class SpoolTest {
 
   private static int deliverAll(Spool spool, String archive) throws IOException {
     int count = 0;
-    for (; spool.next(archive).isPresent(); count++)
-      spool.delivered(next(spool, archive), archive, List.of("a0", "a1"));
+    for (; spool.nextToSend(archive).isPresent(); count++)
+      spool.markDelivered(next(spool, archive), archive, List.of("a0", "a1"));
     return count;
   }
 
   private Spool open() throws IOException {
-    return Spool.open("vol0", directory(), Time.system());
+    return Spool.open("vol0", directory(), Env.system());
   }
 
   private static SpooledDiff next(Spool spool, String archive) throws IOException {
-    return spool.find(spool.next(archive).orElseThrow()).orElseThrow();
+    return spool.find(spool.nextToSend(archive).orElseThrow()).orElseThrow();
   }
 
   private static void addAgain(Spool spool, long gid) {
@@ -228,12 +229,12 @@ class SpoolTest {
     List<String> names = directory().list();
     Set<String> wdiffs = new HashSet<>();
     for (String name : names) Diff.parse(name).ifPresent(diff -> wdiffs.add(diff.gids()));
-    for (String name : names) DiffSidecar.gidsIn(name).ifPresent(wdiffs::remove);
+    for (String name : names) DiffSidecar.parseGids(name).ifPresent(wdiffs::remove);
     return wdiffs;
   }
 
   private static void add(Spool spool, long gid) throws IOException {
-    ByteBuffer content = BufferPool.aligned(8192);
+    ByteBuffer content = BufferPool.allocateAligned(8192);
     int[] checksums = Payload.checksumsOf(content.duplicate());
     ByteBuffer bytes =
         ByteBuffer.allocate(Integer.BYTES * checksums.length).order(ByteOrder.LITTLE_ENDIAN);
@@ -253,9 +254,9 @@ class SpoolTest {
             content.remaining(),
             Bytes.of(new byte[0]),
             Bytes.of(bytes.array()));
-    try (DiffDraft draft = spool.files().draft(BufferPool.aligned(8192))) {
+    try (DiffDraft draft = spool.files().createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(content);
-      spool.add(new Converted(sidecar, sidecar.diff(true), draft));
+      spool.add(new ConvertedDiff(sidecar, sidecar.toDiff(true), draft));
     }
   }
 

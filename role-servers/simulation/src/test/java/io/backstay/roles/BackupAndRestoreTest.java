@@ -6,11 +6,11 @@ import static io.backstay.roles.TwinGroup.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -44,7 +44,7 @@ class BackupAndRestoreTest {
     WorkResult.BackedUp result = group.backUp("r1/backup", 2);
 
     assertThat(result.gid()).isZero();
-    assertThat(result.proof()).isEqualTo(Point.Proof.UNCHANGED);
+    assertThat(result.proof()).isEqualTo(Point.ConsistencyProof.UNCHANGED);
     assertThat(result.bytesSent())
         .isLessThan(SIZE)
         .isEqualTo(group.points().getFirst().storedBytes());
@@ -69,13 +69,17 @@ class BackupAndRestoreTest {
   @Test
   void aRestoreToAnotherHostIsWrittenByItsStorage() throws Exception {
     group.backUp("r1/backup", 2);
-    Work.Receiver receiver = new Work.Receiver("s0", group.storage.address);
+    Work.RestoreReceiver receiver = new Work.RestoreReceiver("s0", group.storage.address);
 
     group.archive.start(
         "r2/restore",
         0,
         restore(
-            0, "/restore/b", Optional.of(receiver), Work.Overwrite.ONLY_EMPTY, Optional.empty()));
+            0,
+            "/restore/b",
+            Optional.of(receiver),
+            Work.OverwriteMode.ONLY_EMPTY,
+            Optional.empty()));
 
     assertThat(group.archive.await("r2/restore").state()).isEqualTo(State.DONE);
     assertThat(read(group.storage.disk, "/restore/b")).isEqualTo(content);
@@ -91,21 +95,21 @@ class BackupAndRestoreTest {
             TARGET_WRITE.matcher(operation).matches() ? 1 : Long.MAX_VALUE));
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
     OperationReport report = group.archive.await("r2/restore");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.TOO_SMALL);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.TOO_SMALL);
   }
 
   @Test
   void anOperationCancelledBeforeItsStartArrivesNeverRunsRuleK3() throws Exception {
     assertThatThrownBy(() -> group.storage.cancel("r1/backup"))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_OPERATION));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.UNKNOWN_OPERATION));
     group.storage.dieAndStart();
 
     assertThatThrownBy(() -> group.storage.start("r1/backup", 2, group.backup()))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.CANCELLED));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.CANCELLED));
     assertThat(group.points()).isEmpty();
     assertThat(group.backUp("r2/backup", 2).gid()).isZero();
   }
@@ -130,8 +134,8 @@ class BackupAndRestoreTest {
     assertThatThrownBy(
             () -> group.storage.start("r1/backup", 2, new Work.FullBackup("a0", "x:1", 0)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.INPUT_MISMATCH));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.INPUT_MISMATCH));
   }
 
   /**
@@ -144,8 +148,7 @@ class BackupAndRestoreTest {
     Work restore = TwinGroup.restore(0, "/restore/a");
     group.restored("r1/restore", 0, "/restore/a");
     group.archive.start("r2/restore", 0, restore, run);
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
-        .isEqualTo(RefusalCode.NOT_EMPTY);
+    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
     group.archive.disk.devices().delete("/restore/a");
 
     assertThat(group.archive.start("r2/restore", 0, restore, run).state()).isEqualTo(State.REFUSED);
@@ -160,8 +163,7 @@ class BackupAndRestoreTest {
 
     assertThatThrownBy(() -> group.storage.start("r4/backup", 4, group.backup()))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.FENCED));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.FENCED));
     assertThat(group.points()).hasSize(1);
   }
 
@@ -171,8 +173,7 @@ class BackupAndRestoreTest {
 
     group.storage.start("r2/backup", 3, group.backup());
 
-    assertThat(TwinGroup.refusal(group.storage.watch("r1/backup")))
-        .isEqualTo(RefusalCode.SUPERSEDED);
+    assertThat(TwinGroup.refusal(group.storage.watch("r1/backup"))).isEqualTo(ErrorCode.SUPERSEDED);
     assertThat(group.storage.await("r2/backup").state()).isEqualTo(State.DONE);
     assertThat(group.restored("r3/restore", 0, "/restore/a")).isEqualTo(content);
   }
@@ -180,9 +181,9 @@ class BackupAndRestoreTest {
   @Test
   void aPointWithoutEvidenceIsMarkedUnprovenRuleL10() throws Exception {
     group.storage.disk.canStamp(false);
-    assertThat(group.backUp("r1/backup", 2).proof()).isEqualTo(Point.Proof.UNPROVEN);
+    assertThat(group.backUp("r1/backup", 2).proof()).isEqualTo(Point.ConsistencyProof.UNPROVEN);
     group.storage.disk.canFreeze(true);
-    assertThat(group.backUp("r2/backup", 3).proof()).isEqualTo(Point.Proof.FROZEN);
+    assertThat(group.backUp("r2/backup", 3).proof()).isEqualTo(Point.ConsistencyProof.FROZEN);
   }
 
   @Test
@@ -198,11 +199,11 @@ class BackupAndRestoreTest {
     group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", firstData(), 3);
 
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.CORRUPT);
     group.archive.start("r3/verify", 0, new Work.Verify(0, 0));
     OperationReport report = group.archive.await("r3/verify");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.VERIFICATION_FAILED);
-    assertThat(report.refusal().orElseThrow().found()).contains("damage at byte");
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(report.error().orElseThrow().found()).contains("damage at byte");
   }
 
   @Test
@@ -212,7 +213,7 @@ class BackupAndRestoreTest {
       for (String file : List.of("image-000000.sums", "image-000000.sums-copy"))
         group.archive.disk.rot("/state/volumes/vol0/" + file, 8192, bit);
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.CORRUPT);
   }
 
   private long firstData() {

@@ -3,8 +3,8 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
@@ -30,10 +30,10 @@ class ClearedFilesTest {
     group.storage.disk.capacity(200L * TwinGroup.MIB);
     group.start();
     LoggedSource source = new LoggedSource(group, 2 * TwinGroup.MIB);
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
-    Optional<Signed> grant =
-        Optional.of(TwinGroup.grant("clear-volume", Work.ClearVolume.target(true), "n"));
+    Optional<SignedContent> grant =
+        Optional.of(TwinGroup.grant("clear-volume", Work.ClearVolume.grantTarget(true), "n"));
     group.storage.start("clear", 3, new Work.ClearVolume(grant, true));
     assertThat(group.storage.await("clear").state()).isEqualTo(State.DONE);
   }
@@ -52,7 +52,7 @@ class ClearedFilesTest {
     group.storage.dieAndStart();
     time.pass(Duration.ofDays(6));
     files().createDevice(OLD, 4096).close();
-    while (files().has(OLD)) TwinGroup.pause();
+    while (files().exists(OLD)) TwinGroup.pause();
     assertThat(deleted()).hasSize(1);
     time.pass(Duration.ofDays(2));
     while (!deleted().isEmpty()) TwinGroup.pause();
@@ -61,7 +61,7 @@ class ClearedFilesTest {
   @Test
   void aFullDiskPurgesClearedFilesEarlier() throws Exception {
     Directory others = group.storage.disk.directory("/others");
-    try (AppendFile file = others.append("file")) {
+    try (AppendFile file = others.openForAppend("file")) {
       file.allocate(others.usableBytes() - TwinGroup.MIB);
     }
     while (!deleted().isEmpty()) TwinGroup.pause();

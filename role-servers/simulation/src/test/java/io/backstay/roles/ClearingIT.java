@@ -3,15 +3,15 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.twin.Brief;
@@ -46,13 +46,13 @@ class ClearingIT {
   private static LoggedSource served(TwinGroup group) throws Exception {
     group.start();
     LoggedSource source = new LoggedSource(group, BYTES);
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     return source;
   }
 
   private static Work clear(boolean deleteData, String nonce) {
-    String target = Work.ClearVolume.target(deleteData);
+    String target = Work.ClearVolume.grantTarget(deleteData);
     return new Work.ClearVolume(
         Optional.of(TwinGroup.grant("clear-volume", target, nonce)), deleteData);
   }
@@ -67,11 +67,11 @@ class ClearingIT {
     return ((WorkResult.VolumeCleared) report.result().orElseThrow()).data();
   }
 
-  private RefusalCode refusal(Work work) {
-    RefusedException[] found = new RefusedException[1];
+  private ErrorCode refusal(Work work) {
+    BackstayException[] found = new BackstayException[1];
     assertThatThrownBy(() -> group.storage.start(CLEAR, 3, work))
-        .isInstanceOfSatisfying(RefusedException.class, refused -> found[0] = refused);
-    return found[0].refusal().code();
+        .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
+    return found[0].error().code();
   }
 
   @Test
@@ -87,10 +87,10 @@ class ClearingIT {
   @Test
   void aUserProvidedDeviceKeepsAllItsDataAndItsName() throws Exception {
     group.storage.disk.addBlockDevice("/dev/own", BYTES);
-    Reply.OwnPlace own = group.ownPlace();
+    Reply.DefaultPaths own = group.ownPlace();
     cleared(true);
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(9)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -111,11 +111,11 @@ class ClearingIT {
 
   @Test
   void dataIsDeletedOnlyIfTheGrantSaysSo() throws Exception {
-    Optional<Signed> keeps =
-        Optional.of(TwinGroup.grant("clear-volume", Work.ClearVolume.target(false), "n"));
-    assertThat(refusal(new Work.ClearVolume(keeps, true))).isEqualTo(RefusalCode.NOT_AUTHORISED);
+    Optional<SignedContent> keeps =
+        Optional.of(TwinGroup.grant("clear-volume", Work.ClearVolume.grantTarget(false), "n"));
+    assertThat(refusal(new Work.ClearVolume(keeps, true))).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(refusal(new Work.ClearVolume(Optional.empty(), true)))
-        .isEqualTo(RefusalCode.GRANT_REQUIRED);
+        .isEqualTo(ErrorCode.GRANT_REQUIRED);
     String deleted = data(cleared(true)).orElseThrow();
     assertThat(deleted).contains("/deleted-");
     assertThat(TwinGroup.read(group.storage.disk, deleted)).isEqualTo(source.model);
@@ -123,9 +123,9 @@ class ClearingIT {
 
   @Test
   void aVolumeWithAClientIsNotCleared() throws Exception {
-    group.storage.door.connect("vol0", "database");
-    assertThat(refusal(clear(false, "n"))).isEqualTo(RefusalCode.IN_USE);
-    assertThat(refusal(clear(true, "m"))).isEqualTo(RefusalCode.IN_USE);
+    group.storage.endpoint.connect("vol0", "database");
+    assertThat(refusal(clear(false, "n"))).isEqualTo(ErrorCode.IN_USE);
+    assertThat(refusal(clear(true, "m"))).isEqualTo(ErrorCode.IN_USE);
     source.putRandom(0, 4096);
   }
 
@@ -133,10 +133,10 @@ class ClearingIT {
   @Test
   void nothingIsDestroyedWithoutTheCatalogsConsent() throws Exception {
     group.whenDestroying(
-        _ -> new Reply.Refused(Refusal.of(RefusalCode.SUPERSEDED, "the run was cancelled")));
+        _ -> new Reply.Refused(ErrorInfo.of(ErrorCode.SUPERSEDED, "the run was cancelled")));
     OperationReport report = cleared(true);
     assertThat(report.state()).isNotEqualTo(State.DONE);
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.SUPERSEDED);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.SUPERSEDED);
     source.putRandom(0, 4096);
     group.storage.dieAndStart();
     source.putRandom(4096, 4096);
@@ -148,7 +148,8 @@ class ClearingIT {
     byte[] before = source.model;
     for (int i = 0; i < 2; i++) {
       LoggedSource next = new LoggedSource(group, BYTES);
-      Work add = TwinGroup.add(next.record(10 + i, BYTES, Shipping.by(List.of("p0"))));
+      Work add =
+          TwinGroup.add(next.record(10 + i, BYTES, ShippingSettings.defaults(List.of("p0"))));
       group.storage.start("add" + i, 10 + 2 * i, add);
       assertThat(group.storage.await("add" + i).state()).isEqualTo(State.DONE);
       next.putRandom(0, 4096);
@@ -165,7 +166,8 @@ class ClearingIT {
   void aRecoveredVolumeServesItsDataAgain() throws Exception {
     cleared(false);
     LoggedSource again = new LoggedSource(group, BYTES);
-    ProtectionRecord record = again.record(4, BYTES, Shipping.by(List.of("p0"))).bornAs(4);
+    VolumeRecord record =
+        again.record(4, BYTES, ShippingSettings.defaults(List.of("p0"))).asNewVolume(4);
     group.storage.start("add", 4, TwinGroup.add(record));
     assertThat(group.storage.await("add").state()).isEqualTo(State.DONE);
     again.fill();
@@ -215,7 +217,7 @@ class ClearingIT {
     });
     try {
       group.storage.start(CLEAR, 3, clear(false, "n"));
-      while (!died.get() && group.storage.watch(CLEAR).running()) TwinGroup.pause();
+      while (!died.get() && group.storage.watch(CLEAR).isRunning()) TwinGroup.pause();
     } catch (IOException | ProcessDiedError e) {
       assertThat(died).as("%s", e).isTrue();
     }

@@ -4,10 +4,10 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import java.time.Duration;
@@ -35,7 +35,7 @@ class ClockJumpTest {
     group.addVolume(MIB, 1);
     first = group.backUp("run/first", 2).gid();
     group.backUp("run/second", 2);
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.WORKER, new Command.TakeHold(RUN, "vol0", first, Duration.ofHours(24)));
   }
 
@@ -57,8 +57,7 @@ class ClockJumpTest {
   private void assertHeld() {
     assertThatThrownBy(this::delete)
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.HELD));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.HELD));
   }
 
   @ParameterizedTest
@@ -68,7 +67,7 @@ class ClockJumpTest {
     assertHeld();
     group.archive.dieAndStart();
     assertHeld();
-    group.archive.service.answer(TwinGroup.WORKER, new Command.ReleaseHold(RUN, "vol0"));
+    group.archive.service.handle(TwinGroup.WORKER, new Command.ReleaseHold(RUN, "vol0"));
     assertThat(delete().state()).isEqualTo(State.DONE);
   }
 

@@ -3,10 +3,10 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.nbd.WaitingClient;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ContinuousBackupTest {
   private static final int MIB = 1 << 20;
   private static final int BYTES = 8 * MIB;
-  private static final Shipping BY_P0 = Shipping.by(List.of("p0"));
+  private static final ShippingSettings BY_P0 = ShippingSettings.defaults(List.of("p0"));
   @RegisterExtension final TwinGroup group = new TwinGroup();
   private final Random random = new Random(7);
   private final LoggedSource source = new LoggedSource(group, BYTES);
@@ -117,14 +117,14 @@ class ContinuousBackupTest {
     group.proxy.die();
     group.storage.start("run/full", 2, new Work.FullBackup("a0", group.archive.address, 2 * MIB));
     while (group.storage.watch("run/full").bytesDone() < 2 * MIB) Thread.onSpinWait();
-    int session = source.logFacts().session();
-    while (source.logFacts().givenUp().isEmpty() && source.logFacts().session() == session)
+    int session = source.logInfo().session();
+    while (source.logInfo().discarded().isEmpty() && source.logInfo().session() == session)
       writeMuch();
     group.proxy.start();
     OperationReport report = group.storage.await("run/full");
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
     var result = (WorkResult.BackedUp) report.result().orElseThrow();
-    assertThat(source.logFacts().session()).isGreaterThan(session);
+    assertThat(source.logInfo().session()).isGreaterThan(session);
     assertThat(result.bytesSent()).isLessThan(2L * BYTES);
     source.write(20);
     source.snapshot("run/after");
@@ -166,9 +166,9 @@ class ContinuousBackupTest {
     List<Long> gids = source.history.keySet().stream().sorted().toList();
     source.awaitPoint(gids.getLast());
     long exported = gids.get(2);
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.OPERATOR, new Command.OpenExport("vol0", exported, "then", true));
-    WaitingClient client = new WaitingClient(group.archive.door.export("then"));
+    WaitingClient client = new WaitingClient(group.archive.endpoint.export("then"));
     assertThat(client.read(0, BYTES / 2))
         .isEqualTo(Arrays.copyOf(source.history.get(exported), BYTES / 2));
     apply("run/apply1", gids.get(1));
@@ -181,14 +181,15 @@ class ContinuousBackupTest {
     assertThat(client.read(0, BYTES)).isEqualTo(expected);
     assertThatThrownBy(() -> apply("run/apply3", gids.get(3))).hasMessageContaining("held");
     group.archive.dieAndStart();
-    while (group.archive.door.export("then") == null) Thread.onSpinWait();
-    client = new WaitingClient(group.archive.door.export("then"));
+    while (group.archive.endpoint.export("then") == null) Thread.onSpinWait();
+    client = new WaitingClient(group.archive.endpoint.export("then"));
     assertThat(client.read(0, BYTES)).isEqualTo(expected);
     source.assertRestored(exported);
   }
 
   private void apply(String operation, long gid) throws Exception {
-    Optional<Signed> grant = Optional.of(TwinGroup.grant("apply", Long.toString(gid), operation));
+    Optional<SignedContent> grant =
+        Optional.of(TwinGroup.grant("apply", Long.toString(gid), operation));
     group.archive.start(operation, 3, new Work.Apply(gid, grant));
   }
 
@@ -196,7 +197,7 @@ class ContinuousBackupTest {
   void aSnapshotOfAVolumeThatNoArchiveFollowsIsRefused() throws Exception {
     group.storage.start("run/snapshot", 0, new Work.Snapshot(Optional.empty()));
     assertThat(TwinGroup.refusal(group.storage.await("run/snapshot")))
-        .isEqualTo(RefusalCode.NOT_PROTECTED);
+        .isEqualTo(ErrorCode.NOT_PROTECTED);
   }
 
   /** Rule L9: the log continues in the same conversation, with a record of the old size. */
@@ -273,12 +274,12 @@ class ContinuousBackupTest {
   }
 
   private String missing() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
         .chain()
-        .flatMap(Reply.ChainFacts::missing)
+        .flatMap(Reply.ChainInfo::missing)
         .orElse("");
   }
 }

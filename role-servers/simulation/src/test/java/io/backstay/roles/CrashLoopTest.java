@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.RequestingRun;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
@@ -75,12 +75,12 @@ class CrashLoopTest {
 
     assertThat(archive.awaitWaiting("deadly"))
         .contains("a0 crashed 3 times in a row", "the next attempt is at");
-    assertThat(archive.service.delayed())
+    assertThat(archive.service.delayedWork())
         .singleElement()
         .satisfies(one -> assertThat(one.work().name()).isEqualTo(RUN.workflowId()));
     assertThat(group.restored("other", gid, "/restore/other")).isEqualTo(content);
     assertThat(archive.cancel("deadly").state()).isEqualTo(State.CANCELLED);
-    LoggedSource.await(() -> archive.service.delayed().isEmpty());
+    LoggedSource.await(() -> archive.service.delayedWork().isEmpty());
     assertThat(reached.availablePermits()).as("attempts after the third death").isZero();
   }
 
@@ -110,7 +110,7 @@ class CrashLoopTest {
   void aCancelWhileTheServerIsDownTakesEffectBeforeTheOperationResumes() throws Exception {
     startDeadlyRestore();
     dieThere();
-    group.cancelled = List.of(new Command.MayResume("deadly", RUN.runId()));
+    group.cancelled = List.of(new Command.CheckResumeAllowed("deadly", RUN.runId()));
     archive.start();
 
     assertThat(archive.await("deadly").state()).isEqualTo(State.CANCELLED);
@@ -133,7 +133,7 @@ class CrashLoopTest {
     group.start();
     group.proxy.start();
     LoggedSource source = new LoggedSource(group, 2 * MIB);
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.backUp("backup");
     source.fill();
     source.snapshot("wanted");
@@ -143,7 +143,7 @@ class CrashLoopTest {
     archive.start("apply", 3, apply(wanted, "first"), RUN);
     dieThere();
     stopAt(_ -> false);
-    group.cancelled = List.of(new Command.MayResume("apply", RUN.runId()));
+    group.cancelled = List.of(new Command.CheckResumeAllowed("apply", RUN.runId()));
     archive.start();
     assertThat(archive.await("apply").state()).isEqualTo(State.CANCELLED);
 

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationReport;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
@@ -73,7 +73,7 @@ class CutHashBackupTest {
         said -> {
           if (said instanceof Message.ImageResume resume) begins.add(resume.offset());
           boolean isMiddle = said instanceof Message.ImageDurable(long upTo) && upTo == MIDDLE;
-          if (isMiddle && over.getCount() > 0) Time.system().fork("cut", () -> run(cut));
+          if (isMiddle && over.getCount() > 0) Env.system().fork("cut", () -> run(cut));
         };
   }
 
@@ -126,7 +126,7 @@ class CutHashBackupTest {
   private void beginLogged() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     source.write(20);
@@ -134,8 +134,8 @@ class CutHashBackupTest {
     source.awaitPoint(source.newest());
     source.putRandom(2 * MIB, 4096);
     source.putRandom(10 * MIB, 4096);
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
   }
 
   /** Writes to both halves: the log has one of the changes, the comparison finds the other. */
@@ -194,7 +194,7 @@ class CutHashBackupTest {
     byte[] bytes = new byte[4096];
     random.nextBytes(bytes);
     System.arraycopy(bytes, 0, content, offset, bytes.length);
-    ByteBuffer buffer = BufferPool.aligned(bytes.length).put(bytes).flip();
+    ByteBuffer buffer = BufferPool.allocateAligned(bytes.length).put(bytes).flip();
     try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
       device.write(offset, buffer);
       device.flush();

@@ -4,12 +4,12 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static io.backstay.roles.TwinGroup.WORKER;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.AppendFile;
@@ -36,7 +36,7 @@ class DeletedVolumesIT {
   private static final int BYTES = 3 * MIB;
 
   /** The other volumes in these tests have a different birth (version of the first record). */
-  private static final ProtectionRecord RECORD = TwinGroup.record(BYTES);
+  private static final VolumeRecord RECORD = TwinGroup.record(BYTES);
 
   private final JumpingTime time = new JumpingTime(FasterTime.by(20));
   @RegisterExtension final TwinGroup group = new TwinGroup(time);
@@ -84,11 +84,12 @@ class DeletedVolumesIT {
   /** Starts work on the copy that was quarantined. */
   private OperationReport run(String operation, Work work) throws Exception {
     String volume = aside().orElseThrow();
-    group.archive.service.answer(WORKER, new Command.Start(operation, volume, 0, work));
+    group.archive.service.handle(WORKER, new Command.StartOperation(operation, volume, 0, work));
     while (true) {
-      Reply reply = group.archive.service.answer(WORKER, new Command.Watch(operation, volume));
+      Reply reply =
+          group.archive.service.handle(WORKER, new Command.WatchOperation(operation, volume));
       OperationReport report = ((Reply.Operation) reply).report();
-      if (!report.running()) return report;
+      if (!report.isRunning()) return report;
       TwinGroup.pause();
     }
   }
@@ -115,7 +116,7 @@ class DeletedVolumesIT {
   @Test
   void aNewVolumeWithTheSameNameStartsEmptyAndBothCanBeDeleted() throws Exception {
     cleared("clear", 4);
-    group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).bornAs(5)));
+    group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).asNewVolume(5)));
     group.archive.await("add");
     assertThat(group.points()).isEmpty();
     byte[] second = group.rewriteSource(BYTES, 8);
@@ -147,21 +148,21 @@ class DeletedVolumesIT {
     String volume = aside().orElseThrow();
     Work forGood =
         new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", volume, "", "again")));
-    assertThat(refusal("purge", forGood)).isEqualTo(RefusalCode.LOCKED);
+    assertThat(refusal("purge", forGood)).isEqualTo(ErrorCode.LOCKED);
     Work apply =
         new Work.Apply(
             gid, Optional.of(TwinGroup.grant("apply", volume, Long.toString(gid), "apply")));
-    assertThat(refusal("apply", apply)).isEqualTo(RefusalCode.WRONG_STATE);
+    assertThat(refusal("apply", apply)).isEqualTo(ErrorCode.WRONG_STATE);
     time.pass(Duration.ofDays(1));
     assertThat(run("purge", forGood).state()).isEqualTo(State.DONE);
     assertThat(volumes().child(volume).list()).noneMatch(name -> name.startsWith("image"));
   }
 
-  private RefusalCode refusal(String operation, Work work) throws Exception {
+  private ErrorCode refusal(String operation, Work work) throws Exception {
     try {
       return TwinGroup.refusal(run(operation, work));
-    } catch (RefusedException e) {
-      return e.refusal().code();
+    } catch (BackstayException e) {
+      return e.error().code();
     }
   }
 
@@ -170,13 +171,13 @@ class DeletedVolumesIT {
   void aFullDiskPurgesTheOldestVolumeFirst() throws Exception {
     cleared("clear", 4);
     String oldest = aside().orElseThrow();
-    group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).bornAs(5)));
+    group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).asNewVolume(5)));
     group.archive.await("add");
     group.rewriteSource(BYTES, 8);
     group.backUp("run/second", 6);
     time.pass(Duration.ofMinutes(1));
     cleared("clear/second", 7);
-    group.archive.start("add/third", 8, TwinGroup.add(TwinGroup.record(BYTES).bornAs(8)));
+    group.archive.start("add/third", 8, TwinGroup.add(TwinGroup.record(BYTES).asNewVolume(8)));
     group.archive.await("add/third");
 
     fill();
@@ -187,7 +188,7 @@ class DeletedVolumesIT {
   /** Fills the disk so that a backup of the volume fits only if something is deleted first. */
   private void fill() throws IOException {
     Directory others = group.archive.disk.directory("/others");
-    try (AppendFile file = others.append("file")) {
+    try (AppendFile file = others.openForAppend("file")) {
       file.allocate(others.usableBytes() - 6L * MIB);
     }
   }
@@ -225,7 +226,7 @@ class DeletedVolumesIT {
     delete(all.get(1), 6);
     assertThat(gids()).containsExactly(all.get(0), all.get(2));
     group.archive.dieAndStart();
-    group.archive.service.answer(TwinGroup.OPERATOR, new Command.UndeletePoint("vol0", all.get(1)));
+    group.archive.service.handle(TwinGroup.OPERATOR, new Command.UndeletePoint("vol0", all.get(1)));
     assertThat(group.restored("second", all.get(1), "/restore/second")).isEqualTo(second);
 
     delete(all.get(1), 7);
@@ -291,7 +292,7 @@ class DeletedVolumesIT {
     });
     try {
       group.archive.start(operation, epoch, work);
-      while (!died.get() && group.archive.watch(operation).running()) TwinGroup.pause();
+      while (!died.get() && group.archive.watch(operation).isRunning()) TwinGroup.pause();
     } catch (IOException | ProcessDiedError e) {
       assertThat(died).as("%s", e).isTrue();
     }

@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.grant;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -38,7 +38,7 @@ class DestroyCheckTest {
   void begin() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.backUp("r0/backup");
     for (int i = 0; i < 3; i++) {
       source.putRandom(0, 4096);
@@ -65,12 +65,12 @@ class DestroyCheckTest {
             newest,
             TARGET,
             Optional.empty(),
-            Work.Overwrite.OVERWRITE,
+            Work.OverwriteMode.OVERWRITE,
             allowed("restore", TARGET)));
     return all;
   }
 
-  private static Optional<Signed> allowed(String command, String target) {
+  private static Optional<SignedContent> allowed(String command, String target) {
     return Optional.of(grant(command, target, command));
   }
 
@@ -81,13 +81,13 @@ class DestroyCheckTest {
   @Test
   void aFinishedRunDestroysNothing() throws Exception {
     group.whenDestroying(
-        _ -> new Reply.Refused(Refusal.of(RefusalCode.SUPERSEDED, "the run was cancelled")));
+        _ -> new Reply.Refused(ErrorInfo.of(ErrorCode.SUPERSEDED, "the run was cancelled")));
     for (Map.Entry<String, Work> each : destroying().entrySet()) {
       String operation = "old/" + each.getKey();
       long epoch = each.getValue() instanceof Work.Restore ? 0 : 9;
       group.archive.start(operation, epoch, each.getValue());
       OperationReport report = group.archive.await(operation);
-      assertThat(TwinGroup.refusal(report)).as(operation).isEqualTo(RefusalCode.SUPERSEDED);
+      assertThat(TwinGroup.refusal(report)).as(operation).isEqualTo(ErrorCode.SUPERSEDED);
       assertThat(gids()).as(operation).containsAll(before);
     }
     assertThat(TwinGroup.read(group.archive.disk, TARGET)).containsOnly(0);

@@ -5,12 +5,12 @@ import static io.backstay.roles.TwinGroup.WORKER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.seam.Directory;
 import io.backstay.twin.Brief;
@@ -39,7 +39,7 @@ class EarlierVolumesTest {
    * The second volume with the same name. The version of its first record is the epoch of its
    * reservation.
    */
-  private static final ProtectionRecord SECOND = TwinGroup.record(SIZE).bornAs(9);
+  private static final VolumeRecord SECOND = TwinGroup.record(SIZE).asNewVolume(9);
 
   @RegisterExtension final TwinGroup group = new TwinGroup();
   private byte[] first;
@@ -76,31 +76,31 @@ class EarlierVolumesTest {
   /** As after a rehearsal on another host (rule J4). */
   @Test
   void aCopyFromAnotherHistoryIsQuarantinedAndCanBeRestored() throws Exception {
-    History original = new History("00000001", List.of());
-    History rehearsal = original.fork(5, new Random(1));
-    ProtectionRecord rehearsed = TwinGroup.record(SIZE).withVersion(1L << 40).in(rehearsal);
+    GroupHistory original = new GroupHistory("00000001", List.of());
+    GroupHistory rehearsal = original.fork(5, new Random(1));
+    VolumeRecord rehearsed = TwinGroup.record(SIZE).withVersion(1L << 40).withHistory(rehearsal);
     group.archive.start("set", 3, TwinGroup.set(rehearsed));
     group.archive.await("set");
 
-    ProtectionRecord record = TwinGroup.record(SIZE).in(original);
+    VolumeRecord record = TwinGroup.record(SIZE).withHistory(original);
     CatalogView view =
         Brief.catalogView(
-            new CatalogMark(original, 9),
+            new CatalogVersion(original, 9),
             "g",
             Instant.EPOCH,
             List.of(),
             Map.of("vol0", record),
             Map.of("vol0", TwinGroup.signed(record)),
             List.of());
-    group.archive.service.leaveFor(view);
-    group.archive.service.leaveFor(view);
+    group.archive.service.beforeHistorySwitch(view);
+    group.archive.service.beforeHistorySwitch(view);
     assertThat(volumes().list()).containsExactly("vol0", "vol0~" + rehearsal.id());
     assertThat(group.points()).isEmpty();
     group.archive.dieAndStart();
 
     String aside = "vol0~" + rehearsal.id();
     Reply.Points points =
-        (Reply.Points) group.archive.service.answer(WORKER, new Command.ListPoints(aside));
+        (Reply.Points) group.archive.service.handle(WORKER, new Command.ListPoints(aside));
     assertThat(points.points()).hasSize(1);
     Work restore =
         new Work.Restore(
@@ -108,24 +108,25 @@ class EarlierVolumesTest {
             group.archive.node,
             Optional.empty(),
             "/restore/aside",
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             0,
             Optional.empty());
-    group.archive.service.answer(WORKER, new Command.Start("run/aside", aside, 0, restore));
-    while (!isDone(new Command.Watch("run/aside", aside))) TwinGroup.pause();
+    group.archive.service.handle(
+        WORKER, new Command.StartOperation("run/aside", aside, 0, restore));
+    while (!isDone(new Command.WatchOperation("run/aside", aside))) TwinGroup.pause();
     assertThat(TwinGroup.read(group.archive.disk, "/restore/aside")).isEqualTo(first);
 
     // Its epochs belong to the other history, so a low epoch may delete it as well.
     Work clear =
         new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", aside, "", "nonce")));
-    group.archive.service.answer(WORKER, new Command.Start("run/clear", aside, 1, clear));
-    while (!isDone(new Command.Watch("run/clear", aside))) TwinGroup.pause();
+    group.archive.service.handle(WORKER, new Command.StartOperation("run/clear", aside, 1, clear));
+    while (!isDone(new Command.WatchOperation("run/clear", aside))) TwinGroup.pause();
     assertThat(volumes().child(aside).list()).noneMatch(name -> name.startsWith("image"));
   }
 
-  private boolean isDone(Command.Watch watch) throws Exception {
-    Reply.Operation operation = (Reply.Operation) group.archive.service.answer(WORKER, watch);
-    assertThat(operation.report().refusal()).isEmpty();
+  private boolean isDone(Command.WatchOperation watch) throws Exception {
+    Reply.Operation operation = (Reply.Operation) group.archive.service.handle(WORKER, watch);
+    assertThat(operation.report().error()).isEmpty();
     return operation.report().state() == OperationReport.State.DONE;
   }
 
@@ -148,12 +149,12 @@ class EarlierVolumesTest {
 
   @Test
   void exportedPointsAreNotQuarantined() throws Exception {
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.OPERATOR, new Command.OpenExport("vol0", 0, "then", false));
     assertThatThrownBy(() -> group.archive.start("add/second", 9, TwinGroup.add(SECOND)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            refused -> assertThat(refused.refusal().code()).isEqualTo(RefusalCode.HELD));
+            BackstayException.class,
+            refused -> assertThat(refused.error().code()).isEqualTo(ErrorCode.HELD));
     assertThat(group.points()).hasSize(1);
   }
 
@@ -169,7 +170,7 @@ class EarlierVolumesTest {
 
     group.archive.die();
     // Before both renames: only the new directory exists.
-    volumes().child("vol0~next").publish("metadata", new byte[] {1});
+    volumes().child("vol0~next").writeAtomically("metadata", new byte[] {1});
     group.archive.start();
     assertThat(group.points()).hasSize(1);
     assertThat(volumes().list()).containsExactly("vol0", "vol0~0");

@@ -6,16 +6,16 @@ import static io.backstay.roles.TwinGroup.grant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.WaitingClient;
 import io.backstay.wire.Command;
-import io.backstay.wire.ExportFacts;
+import io.backstay.wire.ExportInfo;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import java.nio.ByteBuffer;
@@ -46,25 +46,25 @@ class ExportingTest {
     group.backUp("r2/backup", 3);
   }
 
-  private ExportFacts export(long gid, String name, boolean writable) throws Exception {
+  private ExportInfo export(long gid, String name, boolean writable) throws Exception {
     Command open = new Command.OpenExport("vol0", gid, name, writable);
-    return ((Reply.Exports) group.archive.service.answer(OPERATOR, open)).exports().getFirst();
+    return ((Reply.Exports) group.archive.service.handle(OPERATOR, open)).exports().getFirst();
   }
 
   private WaitingClient client(String name) {
-    while (group.archive.door.export(name) == null) Thread.onSpinWait();
-    return new WaitingClient(group.archive.door.export(name));
+    while (group.archive.endpoint.export(name) == null) Thread.onSpinWait();
+    return new WaitingClient(group.archive.endpoint.export(name));
   }
 
-  private RefusalCode refusal(Peer peer, Command command) {
-    RefusalCode[] code = new RefusalCode[1];
-    assertThatThrownBy(() -> group.archive.service.answer(peer, command))
-        .isInstanceOfSatisfying(RefusedException.class, e -> code[0] = e.refusal().code());
+  private ErrorCode refusal(Peer peer, Command command) {
+    ErrorCode[] code = new ErrorCode[1];
+    assertThatThrownBy(() -> group.archive.service.handle(peer, command))
+        .isInstanceOfSatisfying(BackstayException.class, e -> code[0] = e.error().code());
     return code[0];
   }
 
   private static Command delete(String operation, long gid) {
-    return new Command.Start(
+    return new Command.StartOperation(
         operation,
         "vol0",
         4,
@@ -79,8 +79,8 @@ class ExportingTest {
     group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", at, 3);
     ByteBuffer into = ByteBuffer.allocateDirect(512);
     CompletableFuture<Integer> answer = new CompletableFuture<>();
-    int now = group.archive.door.export("then").read(at / 512 * 512L, into, answer::complete);
-    assertThat(now == Export.LATER ? answer.join() : now).isEqualTo(Errno.EIO);
+    int now = group.archive.endpoint.export("then").read(at / 512 * 512L, into, answer::complete);
+    assertThat(now == Export.DEFERRED ? answer.join() : now).isEqualTo(Errno.EIO);
     int behind = (at / 65536 + 1) * 65536;
     assertThat(client("then").read(behind, 4 * MIB))
         .isEqualTo(Arrays.copyOfRange(first, behind, behind + 4 * MIB));
@@ -91,17 +91,17 @@ class ExportingTest {
   void anExportedPointIsNeitherDeletedNorClearedUntilItIsClosed() throws Exception {
     export(0, "then", false);
     group.archive.dieAndStart();
-    assertThat(refusal(OPERATOR, delete("r3/delete", 0))).isEqualTo(RefusalCode.HELD);
+    assertThat(refusal(OPERATOR, delete("r3/delete", 0))).isEqualTo(ErrorCode.HELD);
     Work clear = new Work.ClearVolume(Optional.of(grant("clear-volume", "", "n2")));
-    assertThat(refusal(OPERATOR, new Command.Start("r3/clear", "vol0", 4, clear)))
-        .isEqualTo(RefusalCode.HELD);
-    group.archive.service.answer(OPERATOR, new Command.CloseExport("vol0", "then"));
-    group.archive.service.answer(OPERATOR, delete("r4/delete", 0));
+    assertThat(refusal(OPERATOR, new Command.StartOperation("r3/clear", "vol0", 4, clear)))
+        .isEqualTo(ErrorCode.HELD);
+    group.archive.service.handle(OPERATOR, new Command.CloseExport("vol0", "then"));
+    group.archive.service.handle(OPERATOR, delete("r4/delete", 0));
     assertThat(group.archive.await("r4/delete").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(refusal(OPERATOR, new Command.OpenExport("vol0", 0, "then", false)))
-        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(refusal(OPERATOR, new Command.OpenExport("vol1", 0, "then", false)))
-        .isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+        .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 
   /** Rule K5. */
@@ -111,13 +111,13 @@ class ExportingTest {
     Command open = new Command.OpenExport("vol0", 1, "now", false);
     Command close = new Command.CloseExport("vol0", "now");
     for (Peer other : List.of(storage, WORKER))
-      assertThat(refusal(other, open)).isEqualTo(RefusalCode.NOT_AUTHORISED);
-    group.archive.service.answer(OPERATOR, open);
-    assertThat(refusal(WORKER, close)).isEqualTo(RefusalCode.NOT_AUTHORISED);
+      assertThat(refusal(other, open)).isEqualTo(ErrorCode.NOT_AUTHORISED);
+    group.archive.service.handle(OPERATOR, open);
+    assertThat(refusal(WORKER, close)).isEqualTo(ErrorCode.NOT_AUTHORISED);
     Command list = new Command.ListExports(Optional.of("vol0"));
-    assertThat(((Reply.Exports) group.archive.service.answer(OPERATOR, list)).exports())
-        .extracting(ExportFacts::name)
+    assertThat(((Reply.Exports) group.archive.service.handle(OPERATOR, list)).exports())
+        .extracting(ExportInfo::name)
         .containsExactly("now");
-    group.archive.service.answer(OPERATOR, close);
+    group.archive.service.handle(OPERATOR, close);
   }
 }

@@ -1,17 +1,17 @@
 package io.backstay.roles;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import io.backstay.twin.OtherGate;
 import java.time.Duration;
 import java.time.Instant;
 
 /** Time that runs faster, so that tests need not wait for regular work. */
-final class FasterTime extends OtherTime {
+final class FasterTime extends ForwardingEnv {
   private final int times;
-  private final Instant begin = time.now();
-  private final long beginNanos = time.nanos();
+  private final Instant begin = delegate.now();
+  private final long beginNanos = delegate.nanoTime();
   private final Duration waitMax;
 
   /** Time that runs this many times as fast. */
@@ -25,30 +25,30 @@ final class FasterTime extends OtherTime {
   }
 
   private FasterTime(int times, Duration waitMax) {
-    super(Time.system());
+    super(Env.system());
     this.times = times;
     this.waitMax = waitMax;
   }
 
   @Override
   public Instant now() {
-    return begin.plusNanos((time.nanos() - beginNanos) * times);
+    return begin.plusNanos((delegate.nanoTime() - beginNanos) * times);
   }
 
   @Override
-  public long nanos() {
-    return time.nanos() * times;
+  public long nanoTime() {
+    return delegate.nanoTime() * times;
   }
 
   @Override
   public void sleep(Duration duration) throws InterruptedException {
-    time.sleep(duration.dividedBy(times));
+    delegate.sleep(duration.dividedBy(times));
   }
 
   @Override
-  public Gate gate() {
+  public WakeSignal newSignal() {
     return new OtherGate(
-        time.gate(),
+        delegate.newSignal(),
         atMost -> atMost.compareTo(waitMax) > 0 ? Duration.ofDays(1) : atMost.dividedBy(times));
   }
 }

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Standby;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.storage.log.LoggedVolume;
@@ -40,16 +40,16 @@ class FlowRegressionTest {
   private static final int BYTES = MIB;
   @RegisterExtension final TwinGroup group = new TwinGroup();
 
-  private ProtectionRecord record;
+  private VolumeRecord record;
 
   @BeforeEach
   void begin() throws Exception {
     group.start();
     group.proxy.start();
     group.otherArchive.start(); // the storage asks all archives whether the volume is new
-    Reply.OwnPlace own = group.ownPlace();
+    Reply.DefaultPaths own = group.ownPlace();
     record =
-        ProtectionRecord.builder()
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -59,7 +59,7 @@ class FlowRegressionTest {
             .archives(List.of("a0", "a1"))
             .primary("a0")
             .log(Optional.of(Brief.logPlan(own.log(), 32 * MIB, MIB)))
-            .shipping(Optional.of(Shipping.by(List.of("p0"))))
+            .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
             .build();
     Work add = TwinGroup.add(record);
     group.archive.start("add/a0", 1, add);
@@ -76,41 +76,41 @@ class FlowRegressionTest {
    */
   @Test
   void anAgreedSessionThatNeverStartedDoesNotBlockTheOneThatDid() throws Exception {
-    group.archive.service.answer(
+    group.archive.service.handle(
         group.storage.self,
-        new Command.AgreeSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
-    LoggedVolume volume = (LoggedVolume) group.storage.door.export("vol0");
+        new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+    LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     volume.openSession(1, new SessionUuid(2, 2), 0);
     write(volume);
     volume.cut();
-    while (!arrived(".wdiff") && !isSetAside()) Thread.onSpinWait();
-    assertThat(isSetAside()).isFalse();
+    while (!arrived(".wdiff") && !isQuarantined()) Thread.onSpinWait();
+    assertThat(isQuarantined()).isFalse();
     assertThat(arrived(".wdiff")).isTrue();
   }
 
   /** Rule R8. The old target continues to issue gids until the other storage has taken over. */
   @Test
   void theFutureTargetAssignsDifferentGids() throws Exception {
-    LogPlan log = record.log().orElseThrow();
+    WriteLogConfig log = record.log().orElseThrow();
     var standbys = List.of(new Standby("s1", "/data", log, null, true));
     group.archive.start("set", 1, TwinGroup.set(record.withStandbys(standbys).withVersion(2)));
     group.archive.await("set");
     var agreed =
-        (Reply.SessionAgreed)
-            group.archive.service.answer(
+        (Reply.SessionNegotiated)
+            group.archive.service.handle(
                 new Peer("g", "s1", Role.STORAGE),
-                new Command.AgreeSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+                new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     assertThat(agreed.firstGid()).isGreaterThanOrEqualTo(1L << 32);
   }
 
   /** Rule M2, as above, but the first data of the session is an image. */
   @Test
   void anAgreedSessionThatNeverStartedDoesNotBlockAnImage() throws Exception {
-    LoggedVolume volume = (LoggedVolume) group.storage.door.export("vol0");
+    LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     volume.openSession(1, new SessionUuid(2, 2), 0);
-    group.archive.service.answer(
+    group.archive.service.handle(
         group.storage.self,
-        new Command.AgreeSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+        new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     assertThat(group.backUp("run/full", 2).gid()).isPositive();
   }
 
@@ -133,7 +133,7 @@ class FlowRegressionTest {
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void aPartialImageFromBeforeALogLossIsRestarted() throws Exception {
-    LoggedVolume volume = (LoggedVolume) group.storage.door.export("vol0");
+    LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     write(volume);
     group.archive.disk.failWrites("/state/volumes/vol0/image-000000.raw", 0, BYTES);
     group.storage.start("run/first", 2, group.backup());
@@ -160,7 +160,7 @@ class FlowRegressionTest {
   /** The newest gid that a proxy has, as far as the storage knows. */
   private long sentGid() throws Exception {
     var volumes =
-        (Reply.Volumes) group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+        (Reply.Volumes) group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return volumes.volumes().getFirst().log().orElseThrow().shipping().orElseThrow().sent().stream()
         .mapToLong(Cut::gid)
         .findFirst()
@@ -172,21 +172,21 @@ class FlowRegressionTest {
     return new MetadataFile<>(volume, "metadata", JsonNode.class).load().orElseThrow();
   }
 
-  private boolean isSetAside() throws IOException {
+  private boolean isQuarantined() throws IOException {
     return group.proxy.disk.directory("/state/volumes/vol0/spool").list().stream()
         .anyMatch(name -> name.startsWith("aside-"));
   }
 
   private boolean arrived(String end) throws IOException {
     Directory volume = group.archive.disk.directory("/state/volumes/vol0");
-    return volume.has("diffs")
+    return volume.exists("diffs")
         && volume.child("diffs").list().stream().anyMatch(name -> name.endsWith(end));
   }
 
   private static void write(LoggedVolume volume) throws Exception {
-    ByteBuffer bytes = BufferPool.aligned(4096).put(0, (byte) 1);
+    ByteBuffer bytes = BufferPool.allocateAligned(4096).put(0, (byte) 1);
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = volume.write(0, List.of(bytes), 4096, false, later::complete);
-    if (now == LoggedVolume.LATER) later.get();
+    if (now == LoggedVolume.DEFERRED) later.get();
   }
 }

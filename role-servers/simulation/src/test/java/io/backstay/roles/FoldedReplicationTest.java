@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Point;
-import io.backstay.model.WorkResult.Way;
+import io.backstay.model.WorkResult.ReplicationMethod;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.WdiffVerdict.Verdict;
@@ -50,22 +50,22 @@ class FoldedReplicationTest extends TwoArchives {
   @Test
   void onlyRetainedPointsAreReplicated() throws Exception {
     begin();
-    assertThat(folded().way()).isEqualTo(Way.FULL);
+    assertThat(folded().method()).isEqualTo(ReplicationMethod.FULL);
     cuts(2);
     snapshots(1);
     cuts(3);
     snapshots(1);
     List<Long> passing = passing();
     long held = passing.get(passing.size() - 2);
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.WORKER, new Command.TakeHold("export", "vol0", held, Duration.ofHours(1)));
     int before = replicas().size();
-    assertThat(folded().way()).isEqualTo(Way.DIFFS);
+    assertThat(folded().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).contains(held).containsAll(source.history.keySet());
     assertThat(replicas()).hasSize(before + 3);
     assertSame();
     snapshots(2);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertSame();
   }
 
@@ -103,7 +103,7 @@ class FoldedReplicationTest extends TwoArchives {
     group.otherArchive.start();
     cuts(2);
     LoggedSource.await(() -> spooled() == 0);
-    assertThat(folded().way()).isEqualTo(Way.DIFFS);
+    assertThat(folded().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertSame();
   }
 }

@@ -25,7 +25,7 @@ class FormerPrimaryTest extends TwoArchives {
     // Otherwise, the proxy or the storage would send them to the other archive, too.
     LoggedSource.await(() ->
         spooled() == 0
-            && source.shipping().letGoGid().filter(gid -> gid >= source.newest()).isPresent());
+            && source.shipping().releasedGid().filter(gid -> gid >= source.newest()).isPresent());
     group.archive.die();
 
     record = record.withPrimary("a1");
@@ -44,7 +44,7 @@ class FormerPrimaryTest extends TwoArchives {
         (WorkResult.Replicated)
             done(
                 group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
-    assertThat(back.way()).isEqualTo(WorkResult.Way.DIFFS);
+    assertThat(back.method()).isEqualTo(WorkResult.ReplicationMethod.DIFFS);
     assertThat(gids(group.points())).containsAll(own).contains(source.newest());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }

@@ -3,12 +3,12 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.AppendFile;
@@ -31,7 +31,7 @@ class FullDiskIT {
   private static final long RESERVED = MIB;
 
   /** Each transfer writes some data before it stops. */
-  private static final long ROOM = BYTES / 2;
+  private static final long SPACE = BYTES / 2;
 
   /** Data in flight when the disk fills up. */
   private static final long IN_FLIGHT = 16L * MIB;
@@ -58,7 +58,7 @@ class FullDiskIT {
 
   /** Fills the disk, as other programs may do. */
   private void leave(long bytes) throws IOException {
-    try (AppendFile file = others().append("file")) {
+    try (AppendFile file = others().openForAppend("file")) {
       file.allocate(others().usableBytes() - bytes);
     }
   }
@@ -84,7 +84,7 @@ class FullDiskIT {
     group.addVolume(BYTES, 1);
     long first = group.backUp("run/first", 2).gid();
     group.rewriteSource(BYTES, 2);
-    leave(ROOM);
+    leave(SPACE);
     group.storage.start("run/second", 3, work);
     LoggedSource.await(() ->
         group
@@ -123,7 +123,7 @@ class FullDiskIT {
   private LoggedSource full(int points, int changes) throws Exception {
     LoggedSource source = new LoggedSource(group, 8 * MIB);
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     for (int i = 0; i < points; i++) {
@@ -151,8 +151,8 @@ class FullDiskIT {
         TwinGroup.restore(
             source.newest(),
             path,
-            Optional.of(new Work.Receiver("s0", group.storage.address)),
-            Work.Overwrite.ONLY_EMPTY,
+            Optional.of(new Work.RestoreReceiver("s0", group.storage.address)),
+            Work.OverwriteMode.ONLY_EMPTY,
             Optional.empty()));
     assertThat(TwinGroup.read(group.storage.disk, path)).isEqualTo(source.model);
   }
@@ -177,14 +177,14 @@ class FullDiskIT {
     LoggedSource source = full(4, 2);
     others().delete("file");
     for (int i = 0; others().inodes().orElseThrow().free() > 0; i++)
-      others().append("file" + i).close();
+      others().openForAppend("file" + i).close();
     source.write(2);
     source.snapshotWithoutLabel("waiting");
     LoggedSource.await(() ->
         group
             .proxy
             .service
-            .answer(TwinGroup.OPERATOR, new Command.ListVolumes())
+            .handle(TwinGroup.OPERATOR, new Command.ListVolumes())
             .toString()
             .contains("free inodes"));
     assertThat(delete(gids().get(1)).state()).isEqualTo(State.DONE);
@@ -203,13 +203,13 @@ class FullDiskIT {
     List<Long> snapshots = source.history.keySet().stream().sorted().toList();
     long first = snapshots.getFirst();
     long oldest = snapshots.get(2);
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
     String kept = "%d-%d".formatted(first, oldest);
     OperationReport report =
         run(new Work.Merge(first, oldest, Optional.of(TwinGroup.grant("merge", kept, "merge"))));
-    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(RefusalCode.TOO_SMALL);
-    assertThat(report.refusal().orElseThrow().next()).contains("backstay apply");
+    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(report.error().orElseThrow().next()).contains("backstay apply");
     assertThat(gids()).isEqualTo(before);
 
     done(

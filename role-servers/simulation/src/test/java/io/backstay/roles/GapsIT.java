@@ -3,8 +3,8 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ShippingSettings;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
@@ -26,7 +26,7 @@ class GapsIT extends TornLog {
   @Test
   void theGapFromALogOverflowIsClosed() throws Exception {
     group.proxy.die();
-    while (source.logFacts().givenUp().isEmpty()) source.putRandom(MIB, 4 * MIB);
+    while (source.logInfo().discarded().isEmpty()) source.putRandom(MIB, 4 * MIB);
     group.proxy.start();
     catchUp();
     assertAllRestored();
@@ -42,10 +42,10 @@ class GapsIT extends TornLog {
     group.storage.die();
     group.storage.disk.sharedMemories().delete(tail.group(1));
     group.storage.start();
-    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     source.fill();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   @Test
@@ -60,8 +60,8 @@ class GapsIT extends TornLog {
     source.model = copied;
     group.storage.start();
     source.write(20);
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OUTDATED);
-    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
+    group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     runs++;
     catchUp();
     assertAllRestored();
@@ -98,7 +98,7 @@ class GapsIT extends TornLog {
   @Test
   void aGapIsClosedAfterTheVolumeHasGrown() throws Exception {
     reset();
-    source.resize(BYTES + 3 * MIB, 2, Shipping.by(List.of("p0")));
+    source.resize(BYTES + 3 * MIB, 2, ShippingSettings.defaults(List.of("p0")));
     source.putRandom(BYTES, MIB);
     catchUp();
     assertAllRestored();

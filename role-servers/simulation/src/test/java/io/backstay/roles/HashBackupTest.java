@@ -3,11 +3,11 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Command;
@@ -35,7 +35,7 @@ class HashBackupTest {
     source = new LoggedSource(group, BYTES);
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     source.write(20);
@@ -50,8 +50,8 @@ class HashBackupTest {
 
   /** The log since the newest snapshot is lost before an archive gets it. */
   private void loseTheLog() throws Exception {
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
   }
 
   private OperationReport hash(String operation, long epoch) throws Exception {
@@ -148,7 +148,7 @@ class HashBackupTest {
   void anUnbrokenLogNeedsNoHashBackup() throws Exception {
     begin();
     OperationReport report = hash("run/hash", 3);
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.LOG_INTACT);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   /**

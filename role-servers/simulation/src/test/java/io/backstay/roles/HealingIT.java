@@ -3,12 +3,12 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.chain.Diff;
-import io.backstay.model.Heal;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.HealRequest;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Signed;
-import io.backstay.model.VerifySource;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.Directory;
@@ -63,14 +63,14 @@ class HealingIT extends TwoArchives {
     return group.archive.await(operation);
   }
 
-  private Optional<ReportedProblem> trouble() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    return ((Reply.Volumes) reply).volumes().getFirst().troubles().stream().findFirst();
+  private Optional<ReportedProblem> error() throws Exception {
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst().problems().stream().findFirst();
   }
 
   /** Any known damage to the data that new points need. */
   private Optional<String> damage() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().damage();
   }
 
@@ -89,19 +89,20 @@ class HealingIT extends TwoArchives {
     group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
     group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
     long newest = group.points().getLast().gid();
-    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.DAMAGED);
-    assertThat(trouble().orElseThrow().found())
+    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.DAMAGED);
+    assertThat(error().orElseThrow().found())
         .startsWith("stored data on a0 is damaged")
         .contains("point " + newest)
         .contains(name(diff));
 
-    OperationReport healed = run(new Heal("a1"));
+    OperationReport healed = run(new HealRequest("a1"));
     assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
     assertThat(((WorkResult.Healed) healed.result().orElseThrow()).healed()).isEqualTo(3);
-    assertThat(trouble()).isEmpty();
+    assertThat(error()).isEmpty();
     assertAllAreRight();
-    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed()).isZero();
+    assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
+        .isZero();
     group.archive.dieAndStart();
     assertAllAreRight();
   }
@@ -116,7 +117,7 @@ class HealingIT extends TwoArchives {
         IMAGE, 11 * TwinGroup.MIB, 7); // Undo the damage, or the apply might notice it.
     snapshots(1);
     long gid = replicated().gid();
-    Signed grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
+    SignedContent grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
     done(group.archive, new Work.Apply(gid, Optional.of(grant)), 100);
     assertThat(damage()).isPresent();
   }
@@ -127,9 +128,9 @@ class HealingIT extends TwoArchives {
     group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
     group.otherArchive.disk.rot(diff, IN_A_PAYLOAD, 3);
     group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
-    OperationReport report = run(new Heal("a1"));
+    OperationReport report = run(new HealRequest("a1"));
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.REFUSED);
-    assertThat(report.refusal().orElseThrow().found())
+    assertThat(report.error().orElseThrow().found())
         .startsWith("healed: 1 blocks")
         .contains(name(diff));
     assertThat(group.archive.disk.directory(VOLUME + "diffs").list()).contains(name(diff));
@@ -159,10 +160,10 @@ class HealingIT extends TwoArchives {
     long newest = group.points().getLast().gid();
     deleteSums(group.archive);
     assertDamaged(newest, SUMS);
-    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
     delete(group.archive, IMAGE);
     assertDamaged(newest, IMAGE);
-    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
     String diff = commonDiff();
     String sidecar = sidecarOf(diff);
     for (String file : List.of(diff, sidecar)) {
@@ -173,8 +174,8 @@ class HealingIT extends TwoArchives {
 
   private void assertDamaged(long gid, String file) throws Exception {
     OperationReport report = run(new Work.Verify(gid, 0));
-    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(RefusalCode.CORRUPT);
-    assertThat(report.refusal().orElseThrow().found()).contains(name(file));
+    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(report.error().orElseThrow().found()).contains(name(file));
   }
 
   private void deleteSums(TwinGroup.Server server) throws Exception {
@@ -184,7 +185,7 @@ class HealingIT extends TwoArchives {
   @Test
   void anImageThatLostItsDataIsRepairedFromTheOtherArchive() throws Exception {
     delete(group.archive, IMAGE);
-    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed())
+    assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
         .isPositive();
     assertAllAreRight();
   }
@@ -201,7 +202,7 @@ class HealingIT extends TwoArchives {
     String image = VOLUME + "image-000001.raw";
     for (long offset = 0; offset < BYTES; offset += Payload.CHECKSUM_BLOCK)
       group.archive.disk.rot(image, offset + 1000, 1);
-    OperationReport healed = run(new Heal("a1"));
+    OperationReport healed = run(new HealRequest("a1"));
     assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
     assertAllAreRight();
   }
@@ -226,13 +227,13 @@ class HealingIT extends TwoArchives {
   void aDiffThatCannotBeReadIsReplicatedAgain() throws Exception {
     delete(group.archive, sidecarOf(commonDiff()));
     long newest = replicas().getLast().gid();
-    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
-    OperationReport report = run(new Heal("a1"));
-    assertThat(report.refusal().orElseThrow().next())
+    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(ErrorCode.CORRUPT);
+    OperationReport report = run(new HealRequest("a1"));
+    assertThat(report.error().orElseThrow().next())
         .contains("backstay replicate vol0 --to a0 --archive a1");
     done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
-    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
-    assertThat(trouble()).isEmpty();
+    assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(error()).isEmpty();
     assertAllAreRight();
   }
 
@@ -242,14 +243,14 @@ class HealingIT extends TwoArchives {
     long first = group.points().getFirst().gid();
     deleteSums(group.archive);
     deleteSums(group.otherArchive);
-    assertThat(TwinGroup.refusal(run(new Work.Verify(first, 0)))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(TwinGroup.refusal(run(new Work.Verify(first, 0)))).isEqualTo(ErrorCode.CORRUPT);
     assertThat(damage().orElseThrow()).contains("image-000000.sums");
-    assertThat(TwinGroup.refusal(run(new Heal("a1")))).isEqualTo(RefusalCode.CORRUPT);
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.NOT_HEALED);
+    assertThat(TwinGroup.refusal(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.NOT_HEALED);
     source.backUp("run/full2");
-    assertThat(trouble()).isEmpty();
-    assertThat(run(new VerifySource(0)).state()).isEqualTo(OperationReport.State.DONE);
-    assertThat(trouble()).as("of points that nothing can heal").isEmpty();
+    assertThat(error()).isEmpty();
+    assertThat(run(new VerifySourceRequest(0)).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(error()).as("of points that nothing can heal").isEmpty();
     snapshots(1);
     source.assertRestored(source.newest());
   }
@@ -263,7 +264,7 @@ class HealingIT extends TwoArchives {
     group.otherArchive.start();
     done(group.otherArchive, TwinGroup.add(record), 40);
     Work replicate = Brief.replicate("a1", 0);
-    assertThat(TwinGroup.refusal(run(replicate))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(TwinGroup.refusal(run(replicate))).isEqualTo(ErrorCode.CORRUPT);
     source.backUp("run/full2");
     OperationReport report = run(replicate);
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
@@ -280,7 +281,8 @@ class HealingIT extends TwoArchives {
     assertThat(gids(group.points())).doesNotContain(newest);
     done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(gids(group.points())).contains(newest);
-    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed()).isZero();
+    assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
+        .isZero();
     assertAllAreRight();
     group.archive.dieAndStart();
     assertAllAreRight();
@@ -293,7 +295,7 @@ class HealingIT extends TwoArchives {
     long old = group.points().getFirst().gid();
     assertThat(damage()).isEmpty();
     assertThat(TwinGroup.refusal(run(new Work.Verify(old, 0))))
-        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+        .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertThat(damage().orElseThrow()).contains("point %d of vol0 is damaged".formatted(old));
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     long gid = ((WorkResult.BackedUp) done(group.storage, backup, 30)).gid();

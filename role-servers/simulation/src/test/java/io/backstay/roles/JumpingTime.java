@@ -1,17 +1,17 @@
 package io.backstay.roles;
 
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import java.time.Duration;
 import java.time.Instant;
 
 /** A wall clock that a test can change, while time continues normally. */
-final class JumpingTime extends OtherTime {
+final class JumpingTime extends ForwardingEnv {
   private volatile Duration ahead = Duration.ZERO;
   private volatile Duration passed = Duration.ZERO;
 
-  JumpingTime(Time time) {
-    super(time);
+  JumpingTime(Env env) {
+    super(env);
   }
 
   /** Changes the wall clock: forward, or back if negative. */
@@ -26,11 +26,11 @@ final class JumpingTime extends OtherTime {
 
   @Override
   public Instant now() {
-    return time.now().plus(passed).plus(ahead);
+    return delegate.now().plus(passed).plus(ahead);
   }
 
   @Override
-  public long nanos() {
-    return time.nanos() + passed.toNanos();
+  public long nanoTime() {
+    return delegate.nanoTime() + passed.toNanos();
   }
 }

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.nbd.Export;
@@ -46,7 +46,7 @@ final class LoggedSource {
   }
 
   /** Adds the volume at the storage and the archive, after which it is served. */
-  void add(Shipping shipping) throws Exception {
+  void add(ShippingSettings shipping) throws Exception {
     Work add = TwinGroup.add(record(1, model.length, shipping));
     group.archive.start("add/a0", 1, add);
     assertThat(group.archive.await("add/a0").state()).isEqualTo(OperationReport.State.DONE);
@@ -54,9 +54,9 @@ final class LoggedSource {
     assertThat(group.storage.await("add/s0").state()).isEqualTo(OperationReport.State.DONE);
   }
 
-  ProtectionRecord record(long version, long bytes, Shipping shipping) throws Exception {
-    Reply.OwnPlace own = group.ownPlace();
-    return ProtectionRecord.builder()
+  VolumeRecord record(long version, long bytes, ShippingSettings shipping) throws Exception {
+    Reply.DefaultPaths own = group.ownPlace();
+    return VolumeRecord.builder()
         .version(version)
         .volume("vol0")
         .kind(VolumeKind.LOGGED)
@@ -71,7 +71,7 @@ final class LoggedSource {
   }
 
   /** Changes the size, first at the archive (rule L9). */
-  void resize(int bytes, long version, Shipping shipping) throws Exception {
+  void resize(int bytes, long version, ShippingSettings shipping) throws Exception {
     Work resize = TwinGroup.resize(record(version, bytes, shipping));
     for (TwinGroup.Server server : List.of(group.archive, group.storage)) {
       String operation = "resize/%d/%s".formatted(version, server.self.name());
@@ -82,7 +82,7 @@ final class LoggedSource {
   }
 
   /** Sets a new record at the storage, which sends it to the other servers (rule M3). */
-  void set(long version, Shipping shipping) throws Exception {
+  void set(long version, ShippingSettings shipping) throws Exception {
     String operation = "set/" + version;
     group.storage.start(
         operation, 2 + version, TwinGroup.set(record(version, model.length, shipping)));
@@ -90,13 +90,13 @@ final class LoggedSource {
   }
 
   /** Waits until the volume is served: clients may connect a moment earlier. */
-  Reply.LogFacts logFacts() throws Exception {
+  Reply.LogInfo logInfo() throws Exception {
     await(() -> log().isPresent());
     return log().orElseThrow();
   }
 
-  private Optional<Reply.LogFacts> log() throws Exception {
-    Reply reply = group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private Optional<Reply.LogInfo> log() throws Exception {
+    Reply reply = group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().log();
   }
 
@@ -154,8 +154,8 @@ final class LoggedSource {
     await(() -> group.points().stream().filter(Point::clean).anyMatch(point -> point.gid() == gid));
   }
 
-  Reply.ShippingFacts shipping() throws Exception {
-    return logFacts().shipping().orElseThrow();
+  Reply.ShippingInfo shipping() throws Exception {
+    return logInfo().shipping().orElseThrow();
   }
 
   void assertRestored(long gid) throws Exception {
@@ -172,7 +172,7 @@ final class LoggedSource {
       switch (random.nextInt(8)) {
         case 0 -> {
           for (TwinGroup.Server one : storages)
-            done(answer -> export(one).trim(offset, length, false, answer));
+            done(callback -> export(one).trim(offset, length, false, callback));
           Arrays.fill(model, offset, offset + length, (byte) 0);
         }
         case 1 -> put(offset, new byte[length]);
@@ -187,8 +187,8 @@ final class LoggedSource {
 
   void put(int offset, byte[] bytes) throws Exception {
     for (TwinGroup.Server one : storages) {
-      ByteBuffer buffer = BufferPool.aligned(bytes.length).put(bytes).flip();
-      done(answer -> export(one).write(offset, List.of(buffer), bytes.length, false, answer));
+      ByteBuffer buffer = BufferPool.allocateAligned(bytes.length).put(bytes).flip();
+      done(callback -> export(one).write(offset, List.of(buffer), bytes.length, false, callback));
     }
     System.arraycopy(bytes, 0, model, offset, bytes.length);
   }
@@ -198,21 +198,21 @@ final class LoggedSource {
   }
 
   private static Export export(TwinGroup.Server storage) {
-    Export export = storage.door.export("vol0");
+    Export export = storage.endpoint.export("vol0");
     while (export == null) {
       TwinGroup.pause();
-      export = storage.door.export("vol0");
+      export = storage.endpoint.export("vol0");
     }
     return export;
   }
 
   private interface Asking {
-    int ask(Export.Answer answer);
+    int ask(Export.Callback callback);
   }
 
   private static void done(Asking asking) throws Exception {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = asking.ask(later::complete);
-    assertThat(now == Export.LATER ? later.get() : now).isEqualTo(Export.DONE);
+    assertThat(now == Export.DEFERRED ? later.get() : now).isEqualTo(Export.DONE);
   }
 }

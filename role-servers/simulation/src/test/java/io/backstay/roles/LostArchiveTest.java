@@ -21,8 +21,8 @@ class LostArchiveTest extends TwoArchives {
     group.otherArchive.die();
     group.otherArchive.loseDisk();
     group.otherArchive.start();
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     source.write(20);
     done(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 100);
     snapshots(1);

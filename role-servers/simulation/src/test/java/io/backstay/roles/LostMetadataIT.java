@@ -2,9 +2,9 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.twin.FileDamage;
@@ -41,10 +41,10 @@ class LostMetadataIT extends TornLog {
     return group.storage.disk.directory("/state/volumes/vol0");
   }
 
-  private Optional<ReportedProblem> trouble() throws Exception {
+  private Optional<ReportedProblem> error() throws Exception {
     Reply.Volumes volumes =
-        (Reply.Volumes) group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    return volumes.volumes().getFirst().troubles().stream().findFirst();
+        (Reply.Volumes) group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    return volumes.volumes().getFirst().problems().stream().findFirst();
   }
 
   /** Repeats 'volume add' at the storage. */
@@ -55,7 +55,9 @@ class LostMetadataIT extends TornLog {
 
   private OperationReport again() throws Exception {
     group.storage.start(
-        "add/again", 3, TwinGroup.add(source.record(1, BYTES, Shipping.by(List.of("p0")))));
+        "add/again",
+        3,
+        TwinGroup.add(source.record(1, BYTES, ShippingSettings.defaults(List.of("p0")))));
     return group.storage.await("add/again");
   }
 
@@ -82,9 +84,9 @@ class LostMetadataIT extends TornLog {
     group.storage.die();
     own().delete("cuts");
     group.storage.start();
-    LoggedSource.await(() -> trouble().isPresent());
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
-    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    LoggedSource.await(() -> error().isPresent());
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
+    group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
   }
 
   @Test
@@ -103,9 +105,9 @@ class LostMetadataIT extends TornLog {
     catchUp();
     source.write(20);
     group.storage.die();
-    own().publish("cuts", old);
+    own().writeAtomically("cuts", old);
     group.storage.start();
-    source.logFacts();
+    source.logInfo();
     catchUp();
     assertAllRestored();
   }
@@ -121,9 +123,9 @@ class LostMetadataIT extends TornLog {
     group.storage.die();
     byte[] cuts = own().read("cuts");
     cuts[cuts.length - 3] ^= 1;
-    own().publish("cuts", cuts);
+    own().writeAtomically("cuts", cuts);
     group.storage.start();
-    assertThat(source.logFacts().putBack()).isEmpty();
+    assertThat(source.logInfo().rolledBack()).isEmpty();
     catchUp();
     assertAllRestored();
   }
@@ -141,7 +143,7 @@ class LostMetadataIT extends TornLog {
     int at = find(lost, TwinGroup.read(group.storage.disk, log));
     group.storage.disk.rot(log, at + 100, 1);
     group.proxy.start();
-    LoggedSource.await(() -> source.logFacts().shipping().isEmpty());
+    LoggedSource.await(() -> source.logInfo().shipping().isEmpty());
     source.history.remove(never);
     catchUp();
     assertAllRestored();
@@ -175,7 +177,7 @@ class LostMetadataIT extends TornLog {
     group.storage.start();
     addAgain();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   /** The log of its old cuts was already sent and released. */
@@ -185,12 +187,12 @@ class LostMetadataIT extends TornLog {
     for (String name : MEMORY) old.put(name, own().read(name));
     writeAndTakeASnapshot();
     sendToTheProxyAlone();
-    LoggedSource.await(() -> source.logFacts().usedBytes() == 0);
+    LoggedSource.await(() -> source.logInfo().usedBytes() == 0);
     group.storage.die();
-    for (String name : MEMORY) own().publish(name, old.get(name));
+    for (String name : MEMORY) own().writeAtomically(name, old.get(name));
     group.storage.start();
     source.write(20);
-    LoggedSource.await(() -> !source.logFacts().protectedNow());
+    LoggedSource.await(() -> !source.logInfo().protectedNow());
     mendAndLetTheProxyGoOn();
   }
 
@@ -227,9 +229,9 @@ class LostMetadataIT extends TornLog {
     putDevice(old);
     group.storage.start();
     addAgain();
-    assertThat(source.logFacts().putBack().orElseThrow()).contains("gid " + source.newest());
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OUTDATED);
-    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    assertThat(source.logInfo().rolledBack().orElseThrow()).contains("gid " + source.newest());
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
+    group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     source.model = old;
     runs++;
     catchUp();
@@ -243,8 +245,8 @@ class LostMetadataIT extends TornLog {
     group.archive.die();
     group.storage.start();
     OperationReport report = again();
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.WRONG_STATE);
-    assertThat(report.refusal().orElseThrow().found()).contains("a0");
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(report.error().orElseThrow().found()).contains("a0");
   }
 
   /** Regression test: no command could repair this. */
@@ -255,9 +257,9 @@ class LostMetadataIT extends TornLog {
     for (String name : own().list()) if (!name.equals("log-device")) own().delete(name);
     group.storage.start();
     addAgain();
-    LoggedSource.await(() -> trouble().isPresent());
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
-    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    LoggedSource.await(() -> error().isPresent());
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
+    group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     catchUp();
     assertAllRestored();
   }
@@ -275,18 +277,18 @@ class LostMetadataIT extends TornLog {
     for (String name : List.of("log-state", "log-state-copy")) damage.on(own(), name);
     group.storage.start();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   @Test
   void aDataFileDeletedWhileInUseIsRecovered() throws Exception {
     group.storage.disk.devices().delete(DEVICE);
     source.write(20);
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
-    group.storage.service.answer(OPERATOR, new Command.StopVolume("vol0"));
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
+    group.storage.service.handle(OPERATOR, new Command.StopVolume("vol0"));
     assertThat(TwinGroup.read(group.storage.disk, DEVICE)).isEqualTo(source.model);
-    group.storage.service.answer(OPERATOR, new Command.StartVolume("vol0"));
-    assertThat(trouble()).isEmpty();
+    group.storage.service.handle(OPERATOR, new Command.StartVolume("vol0"));
+    assertThat(error()).isEmpty();
     assertAllRestored();
   }
 
@@ -295,7 +297,7 @@ class LostMetadataIT extends TornLog {
   void allWritesSurviveTheLossOfTheLog() throws Exception {
     own().delete("log-device");
     source.write(20);
-    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
+    assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
     group.storage.dieAndStart();
     catchUp();
     assertAllRestored();

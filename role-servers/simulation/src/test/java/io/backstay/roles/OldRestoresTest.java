@@ -2,13 +2,13 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 class OldRestoresTest {
-  private final JumpingTime time = new JumpingTime(Time.system());
+  private final JumpingTime time = new JumpingTime(Env.system());
   @RegisterExtension final TwinGroup group = new TwinGroup(time);
 
   /** Rule G10. Regression test: the records were deleted only when the server started. */

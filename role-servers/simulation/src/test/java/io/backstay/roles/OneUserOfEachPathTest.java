@@ -9,23 +9,23 @@ import static io.backstay.roles.TwinGroup.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.server.PathUse;
-import io.backstay.server.PathUses;
+import io.backstay.server.PathClaim;
+import io.backstay.server.PathClaimRegistry;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -54,8 +54,8 @@ class OneUserOfEachPathTest {
     group.backUp("r1/backup", 2);
   }
 
-  private static ProtectionRecord logged(String volume, String data, String log) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord logged(String volume, String data, String log) {
+    return VolumeRecord.builder()
         .version(1)
         .volume(volume)
         .kind(VolumeKind.LOGGED)
@@ -65,26 +65,28 @@ class OneUserOfEachPathTest {
         .archives(List.of("a0"))
         .primary("a0")
         .log(
-            Optional.of(new LogPlan(log, 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
+            Optional.of(
+                new WriteLogConfig(
+                    log, 16L << 20, 1 << 20, LogFullPolicy.BLOCK, WriteLogConfig.CUT_SECONDS)))
         .build();
   }
 
-  private Refusal refused(String volume, ProtectionRecord record) {
+  private ErrorInfo refused(String volume, VolumeRecord record) {
     return refused(() ->
-        group.storage.service.answer(
-            WORKER, new Command.Start("add/" + volume, volume, 1, TwinGroup.add(record))));
+        group.storage.service.handle(
+            WORKER, new Command.StartOperation("add/" + volume, volume, 1, TwinGroup.add(record))));
   }
 
-  private static Refusal refused(org.assertj.core.api.ThrowableAssert.ThrowingCallable what) {
-    Refusal[] refusal = new Refusal[1];
+  private static ErrorInfo refused(org.assertj.core.api.ThrowableAssert.ThrowingCallable what) {
+    ErrorInfo[] refusal = new ErrorInfo[1];
     assertThatThrownBy(what)
-        .isInstanceOfSatisfying(RefusedException.class, e -> refusal[0] = e.refusal());
+        .isInstanceOfSatisfying(BackstayException.class, e -> refusal[0] = e.error());
     return refusal[0];
   }
 
-  private OperationReport restored(String operation, String to, Work.Overwrite overwrite)
+  private OperationReport restored(String operation, String to, Work.OverwriteMode overwrite)
       throws Exception {
-    Work.Receiver receiver = new Work.Receiver("s0", group.storage.address);
+    Work.RestoreReceiver receiver = new Work.RestoreReceiver("s0", group.storage.address);
     group.archive.start(
         operation,
         0,
@@ -95,67 +97,68 @@ class OneUserOfEachPathTest {
 
   @Test
   void twoVolumesNeverShareADevice() {
-    Refusal refusal = refused("vol1", logged("vol1", SOURCE, "/log1"));
-    assertThat(refusal.code()).isEqualTo(RefusalCode.IN_USE);
-    assertThat(refusal.message()).contains(SOURCE, "the source of volume vol0");
+    ErrorInfo error = refused("vol1", logged("vol1", SOURCE, "/log1"));
+    assertThat(error.code()).isEqualTo(ErrorCode.IN_USE);
+    assertThat(error.message()).contains(SOURCE, "the source of volume vol0");
     assertThat(refused("vol2", logged("vol2", "/new", SOURCE)).code())
         .as("also not as a log")
-        .isEqualTo(RefusalCode.IN_USE);
+        .isEqualTo(ErrorCode.IN_USE);
   }
 
   /** Regression test: this was retried forever. */
   @Test
   void aVolumeFarLargerThanTheDiskIsRefusedImmediately() throws Exception {
     group.storage.disk.capacity(1L << 30);
-    Reply.OwnPlace own =
-        (Reply.OwnPlace) group.storage.service.answer(WORKER, new Command.FindOwnPlace("big"));
-    ProtectionRecord big = logged("big", own.data(), own.log()).withSize(100L << 40);
-    assertThat(refused("big", big).code()).isEqualTo(RefusalCode.TOO_SMALL);
+    Reply.DefaultPaths own =
+        (Reply.DefaultPaths)
+            group.storage.service.handle(WORKER, new Command.FindDefaultPaths("big"));
+    VolumeRecord big = logged("big", own.data(), own.log()).withSize(100L << 40);
+    assertThat(refused("big", big).code()).isEqualTo(ErrorCode.TOO_SMALL);
   }
 
   @Test
   void anEntryRemovedByAnotherServerDuringAReadIsNotAnError() throws Exception {
     MemoryDisk disk = group.storage.disk;
-    Directory machine = disk.directory("/machine");
-    machine.publish("gone", new byte[1]);
+    Directory host = disk.directory("/machine");
+    host.writeAtomically("gone", new byte[1]);
     disk.beforeEachOperation(operation -> {
       try {
-        if (operation.equals("read /machine/gone")) machine.delete("gone");
+        if (operation.equals("read /machine/gone")) host.delete("gone");
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
     });
-    PathUses.requireUnused("/target", machine, disk.devices());
-    assertThat(machine.has("gone")).isFalse();
+    PathClaimRegistry.requireUnused("/target", host, disk.devices());
+    assertThat(host.exists("gone")).isFalse();
   }
 
   @Test
   void anEntryInAnOlderFormatIsRefusedUntilItsServerIsDeleted() throws Exception {
     MemoryDisk disk = group.storage.disk;
-    Directory machine = disk.directory("/machine");
+    Directory host = disk.directory("/machine");
     String entry = "backstay-metadata 1 crc32c=00000000 bytes=28\n{\"marker\":\"/old/uses-paths\"}";
-    machine.publish("old", entry.getBytes(StandardCharsets.UTF_8));
-    disk.directory("/old").append("uses-paths").close();
-    assertThatThrownBy(() -> PathUses.requireUnused("/target", machine, disk.devices()))
+    host.writeAtomically("old", entry.getBytes(StandardCharsets.UTF_8));
+    disk.directory("/old").openForAppend("uses-paths").close();
+    assertThatThrownBy(() -> PathClaimRegistry.requireUnused("/target", host, disk.devices()))
         .hasMessageContaining("another release");
 
     disk.directory("/old").delete("uses-paths");
-    PathUses.requireUnused("/target", machine, disk.devices());
+    PathClaimRegistry.requireUnused("/target", host, disk.devices());
   }
 
   /** Rule N11: root and the user of the other servers share one list. */
   @Test
   void aPathOfAnotherUsersServerCountsAsInUse() throws Exception {
     MemoryDisk disk = group.storage.disk;
-    new PathUses(
-            disk.directory("/machine").child(PathUses.OTHER_USER),
+    new PathClaimRegistry(
+            disk.directory("/machine").child(PathClaimRegistry.OTHER_USER),
             disk.devices(),
             TwinParts.config(new Peer("g", "a1", Role.ARCHIVE), "n0", "", List.of()),
             disk.directory("/other"),
             List.of())
-        .take(new PathUse(PathUse.Kind.TARGET, "vol9", "/target"));
+        .claim(new PathClaim(PathClaim.Kind.TARGET, "vol9", "/target"));
     assertThat(refused("vol1", logged("vol1", "/target", "/log1")).code())
-        .isEqualTo(RefusalCode.IN_USE);
+        .isEqualTo(ErrorCode.IN_USE);
   }
 
   /**
@@ -169,33 +172,33 @@ class OneUserOfEachPathTest {
     group.storage.disk.addBlockDevice("/dev/free", SIZE);
     try (BlockDevice mounted = group.storage.disk.devices().openWritable("/dev/data");
         BlockDevice alsoMounted = group.storage.disk.devices().openWritable("/dev/log")) {
-      for (ProtectionRecord record :
+      for (VolumeRecord record :
           List.of(logged("vol3", "/dev/data", "/log3"), logged("vol4", "/dev/free", "/dev/log"))) {
         String volume = record.volume();
         String operation = "add/" + volume;
-        group.storage.service.answer(
-            WORKER, new Command.Start(operation, volume, 1, TwinGroup.add(record)));
-        Command watch = new Command.Watch(operation, volume);
+        group.storage.service.handle(
+            WORKER, new Command.StartOperation(operation, volume, 1, TwinGroup.add(record)));
+        Command watch = new Command.WatchOperation(operation, volume);
         OperationReport report = report(watch);
-        while (report.running()) report = report(watch);
-        assertThat(TwinGroup.refusal(report)).as(volume).isEqualTo(RefusalCode.IN_USE);
+        while (report.isRunning()) report = report(watch);
+        assertThat(TwinGroup.refusal(report)).as(volume).isEqualTo(ErrorCode.IN_USE);
       }
-      assertThat(mounted.nextData(0)).as("untouched").isEqualTo(SIZE);
-      assertThat(alsoMounted.nextData(0)).as("untouched").isEqualTo(32 * MIB);
+      assertThat(mounted.nextDataOffset(0)).as("untouched").isEqualTo(SIZE);
+      assertThat(alsoMounted.nextDataOffset(0)).as("untouched").isEqualTo(32 * MIB);
     }
-    ProtectionRecord free = logged("vol5", "/dev/data", "/log5");
-    group.storage.service.answer(
-        WORKER, new Command.Start("add/vol5", "vol5", 1, TwinGroup.add(free)));
+    VolumeRecord free = logged("vol5", "/dev/data", "/log5");
+    group.storage.service.handle(
+        WORKER, new Command.StartOperation("add/vol5", "vol5", 1, TwinGroup.add(free)));
   }
 
   private OperationReport report(Command watch) throws Exception {
-    return ((Reply.Operation) group.storage.service.answer(WORKER, watch)).report();
+    return ((Reply.Operation) group.storage.service.handle(WORKER, watch)).report();
   }
 
   @Test
   void aSecondSourceOfTheSameFileIsRefusedAfterARestartToo() throws Exception {
-    ProtectionRecord again =
-        ProtectionRecord.builder()
+    VolumeRecord again =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol1")
             .kind(VolumeKind.PLAIN)
@@ -205,16 +208,16 @@ class OneUserOfEachPathTest {
             .archives(List.of("a0"))
             .primary("a0")
             .build();
-    assertThat(refused("vol1", again).code()).isEqualTo(RefusalCode.IN_USE);
+    assertThat(refused("vol1", again).code()).isEqualTo(ErrorCode.IN_USE);
     group.storage.dieAndStart();
-    assertThat(refused("vol1", again).code()).isEqualTo(RefusalCode.IN_USE);
+    assertThat(refused("vol1", again).code()).isEqualTo(ErrorCode.IN_USE);
   }
 
   /** The only allowed pair in the table. */
   @Test
   void aPlainVolumeIsRestoredOntoItsOwnSourceIfItsAdministratorSaysSo() throws Exception {
     group.rewriteSource(SIZE, 8);
-    assertThat(restored("r2/restore", SOURCE, Work.Overwrite.OVERWRITE).state())
+    assertThat(restored("r2/restore", SOURCE, Work.OverwriteMode.OVERWRITE).state())
         .isEqualTo(State.DONE);
     assertThat(read(group.storage.disk, SOURCE)).isEqualTo(content);
     group.backUp("r3/backup", 3);
@@ -222,29 +225,29 @@ class OneUserOfEachPathTest {
 
   @Test
   void nothingIsRestoredOntoAFileOfAnotherVolumeOrOfAServer() throws Exception {
-    Reply.OwnPlace own = group.ownPlace();
-    OperationReport onto = restored("r2/restore", own.data(), Work.Overwrite.OVERWRITE);
-    assertThat(TwinGroup.refusal(onto)).isEqualTo(RefusalCode.IN_USE);
-    assertThat(onto.refusal().orElseThrow().message()).contains("volume vol0");
+    Reply.DefaultPaths own = group.ownPlace();
+    OperationReport onto = restored("r2/restore", own.data(), Work.OverwriteMode.OVERWRITE);
+    assertThat(TwinGroup.refusal(onto)).isEqualTo(ErrorCode.IN_USE);
+    assertThat(onto.error().orElseThrow().message()).contains("volume vol0");
   }
 
   /** Rule K10: another disk at the old path is not the volume. */
   @Test
   void aDifferentFileAtTheSourcePathIsNotBackedUp() throws Exception {
     Reply.DeviceFound found = examined("vol0", SOURCE);
-    ProtectionRecord known = plain(2, found.source());
+    VolumeRecord known = plain(2, found.source());
     group.storage.start("r2/set", 3, TwinGroup.set(known));
     assertThat(group.storage.await("r2/set").state()).isEqualTo(State.DONE);
     group.backUp("r3/backup", 4);
 
     group.storage.disk.devices().rename(SOURCE, SOURCE + ".old");
     try (BlockDevice other = group.storage.disk.devices().create(SOURCE, SIZE)) {
-      other.write(0, BufferPool.aligned(4096));
+      other.write(0, BufferPool.allocateAligned(4096));
     }
     group.storage.start("r4/backup", 5, group.backup());
-    Refusal refusal = group.storage.await("r4/backup").refusal().orElseThrow();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.SOURCE_REPLACED);
-    assertThat(refusal.next()).contains("volume set vol0 --device " + SOURCE);
+    ErrorInfo error = group.storage.await("r4/backup").error().orElseThrow();
+    assertThat(error.code()).isEqualTo(ErrorCode.SOURCE_REPLACED);
+    assertThat(error.next()).contains("volume set vol0 --device " + SOURCE);
 
     Reply.DeviceFound now = examined("vol0", SOURCE);
     group.storage.start("r5/set", 6, TwinGroup.set(plain(3, now.source())));
@@ -254,7 +257,7 @@ class OneUserOfEachPathTest {
 
   private Reply.DeviceFound examined(String volume, String path) throws Exception {
     return (Reply.DeviceFound)
-        group.storage.service.answer(WORKER, new Command.ExamineDevice(path, Optional.of(volume)));
+        group.storage.service.handle(WORKER, new Command.ExamineDevice(path, Optional.of(volume)));
   }
 
   /**
@@ -273,7 +276,7 @@ class OneUserOfEachPathTest {
     group.storage.disk.devices().rename(SOURCE, "/moved");
     Reply.DeviceFound found = examined("vol0", "/moved");
     assertThat(found.user()).isEmpty();
-    ProtectionRecord moved =
+    VolumeRecord moved =
         plain(2, found.source()).withVersion(1).withSource("/moved", found.source());
     group.storage.start("r2/set", 3, TwinGroup.set(moved));
     assertThat(group.storage.await("r2/set").state()).isEqualTo(State.DONE);
@@ -284,8 +287,8 @@ class OneUserOfEachPathTest {
   @Test
   void aResizeCannotClaimADeviceThatIsAlreadyInUse() throws Exception {
     group.storage.disk.devices().create("/other", 2 * SIZE).close();
-    ProtectionRecord other =
-        ProtectionRecord.builder()
+    VolumeRecord other =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol1")
             .kind(VolumeKind.PLAIN)
@@ -295,22 +298,22 @@ class OneUserOfEachPathTest {
             .archives(List.of("a0"))
             .primary("a0")
             .build();
-    group.storage.service.answer(
-        WORKER, new Command.Start("add/vol1", "vol1", 1, TwinGroup.add(other)));
-    Command watch = new Command.Watch("add/vol1", "vol1");
-    while (report(watch).running()) TwinGroup.pause();
-    ProtectionRecord wrong =
+    group.storage.service.handle(
+        WORKER, new Command.StartOperation("add/vol1", "vol1", 1, TwinGroup.add(other)));
+    Command watch = new Command.WatchOperation("add/vol1", "vol1");
+    while (report(watch).isRunning()) TwinGroup.pause();
+    VolumeRecord wrong =
         plain(2, SourceIdentity.UNKNOWN)
             .withVersion(1)
             .withSource("/other", SourceIdentity.UNKNOWN)
             .withSize(2 * SIZE);
     assertThat(refused(() -> group.storage.start("r2/resize", 3, TwinGroup.resize(wrong))).code())
-        .isEqualTo(RefusalCode.IN_USE);
+        .isEqualTo(ErrorCode.IN_USE);
   }
 
-  private static ProtectionRecord plain(long version, SourceIdentity source) {
-    ProtectionRecord before =
-        ProtectionRecord.builder()
+  private static VolumeRecord plain(long version, SourceIdentity source) {
+    VolumeRecord before =
+        VolumeRecord.builder()
             .version(version - 1)
             .volume("vol0")
             .kind(VolumeKind.PLAIN)

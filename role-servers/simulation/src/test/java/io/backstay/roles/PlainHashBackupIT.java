@@ -3,12 +3,12 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
@@ -70,7 +70,7 @@ class PlainHashBackupIT {
 
   private void put(int offset, byte[] bytes) throws Exception {
     System.arraycopy(bytes, 0, content, offset, bytes.length);
-    ByteBuffer buffer = BufferPool.aligned(bytes.length).put(bytes).flip();
+    ByteBuffer buffer = BufferPool.allocateAligned(bytes.length).put(bytes).flip();
     try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
       device.write(offset, buffer);
       device.flush();
@@ -107,7 +107,7 @@ class PlainHashBackupIT {
   }
 
   private static List<Point> points(TwinGroup.Server archive) throws Exception {
-    Reply reply = archive.service.answer(TwinGroup.WORKER, new Command.ListPoints("vol0"));
+    Reply reply = archive.service.handle(TwinGroup.WORKER, new Command.ListPoints("vol0"));
     return ((Reply.Points) reply).points();
   }
 
@@ -127,7 +127,7 @@ class PlainHashBackupIT {
             archive.node,
             Optional.empty(),
             path,
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             0,
             Optional.empty()));
     assertThat(TwinGroup.read(archive.disk, path)).as("gid %d", gid).isEqualTo(history.get(gid));
@@ -150,9 +150,9 @@ class PlainHashBackupIT {
     }
     group.archive.dieAndStart();
     LoggedSource.await(() ->
-        group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes())
+        group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes())
                 instanceof Reply.Volumes all
-            && all.volumes().getFirst().newest().isPresent());
+            && all.volumes().getFirst().newestPoint().isPresent());
     assertThat(history).hasSize(11);
     for (long gid : history.keySet()) assertRestored(group.archive, gid);
   }
@@ -165,14 +165,14 @@ class PlainHashBackupIT {
     WorkResult.BackedUp second = hashed();
     assertThat(second.bytesRead()).isEqualTo(BYTES);
     assertThat(second.bytesSent()).isLessThanOrEqualTo(MIB);
-    assertThat(second.proof()).isEqualTo(Point.Proof.UNCHANGED);
+    assertThat(second.proof()).isEqualTo(Point.ConsistencyProof.UNCHANGED);
     kept(second);
     change(BYTES - 4096 - 512, 4096);
     hash();
     assertThat(hashed().bytesSent()).isZero();
     history.put(3L, content.clone());
     assertThat(points(group.archive))
-        .allMatch(point -> point.clean() && point.proof() == Point.Proof.UNCHANGED);
+        .allMatch(point -> point.clean() && point.proof() == Point.ConsistencyProof.UNCHANGED);
     assertPoints(group.archive, 0L, 1L, 2L, 3L);
     group.archive.dieAndStart();
     assertPoints(group.archive, 0L, 1L, 2L, 3L);
@@ -237,7 +237,7 @@ class PlainHashBackupIT {
     group.archive.disk.rot(IMAGE, 4 * MIB + 100, 1);
     group.archive.start("verify", ++epoch, new Work.Verify(first.gid(), 0));
     assertThat(TwinGroup.refusal(group.archive.await("verify")))
-        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+        .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     WorkResult.BackedUp second = hashed();
     assertThat(second.bytesRead()).isEqualTo(BYTES);
     done(group.archive, "verify", new Work.Verify(second.gid(), 0));
@@ -275,7 +275,7 @@ class PlainHashBackupIT {
         };
     group.storage.start("run/hash", 3, new Work.HashBackup("a0", group.archive.address, 0));
     OperationReport report = group.storage.await("run/hash");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.SOURCE_CHANGED);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.SOURCE_CHANGED);
     assertPoints(group.archive, 0L);
   }
 
@@ -326,8 +326,8 @@ class PlainHashBackupIT {
     content = new byte[BYTES];
     group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES).close();
     change(0, MIB);
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.PLAIN)
@@ -387,8 +387,8 @@ class PlainHashBackupIT {
     begin();
     group.otherArchive.disk.directory("/restore").list();
     group.otherArchive.start();
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(2)
             .volume("vol0")
             .kind(VolumeKind.PLAIN)
@@ -404,14 +404,14 @@ class PlainHashBackupIT {
     done(group.otherArchive, "add", TwinGroup.add(record));
     change(MIB, 4096);
     long second = hash();
-    replicate(WorkResult.Way.FULL, 0L, second);
+    replicate(WorkResult.ReplicationMethod.FULL, 0L, second);
     change(2 * MIB, 4096);
     long third = hash();
-    replicate(WorkResult.Way.DIFFS, 0L, second, third);
+    replicate(WorkResult.ReplicationMethod.DIFFS, 0L, second, third);
     long fourth = full();
     change(3 * MIB, 4096);
     long fifth = hash();
-    replicate(WorkResult.Way.BRIDGE, 0L, second, third, fourth, fifth);
+    replicate(WorkResult.ReplicationMethod.BRIDGE, 0L, second, third, fourth, fifth);
     assertThat(points(group.otherArchive))
         .extracting(Point::gid, Point::time, Point::proof)
         .isEqualTo(
@@ -421,9 +421,9 @@ class PlainHashBackupIT {
                 .toList());
   }
 
-  private void replicate(WorkResult.Way way, Long... gids) throws Exception {
+  private void replicate(WorkResult.ReplicationMethod kind, Long... gids) throws Exception {
     var done = (WorkResult.Replicated) done(group.archive, "replicate", Brief.replicate("a1", 0));
-    assertThat(done.way()).isEqualTo(way);
+    assertThat(done.method()).isEqualTo(kind);
     assertPoints(group.otherArchive, gids);
   }
 }

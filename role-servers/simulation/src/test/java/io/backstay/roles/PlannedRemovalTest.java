@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -39,7 +39,7 @@ class PlannedRemovalTest {
     source = new LoggedSource(group, 4 * MIB);
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     for (int i = 0; i < 5; i++) {
@@ -49,7 +49,7 @@ class PlannedRemovalTest {
     }
     source.awaitPoint(source.newest());
     for (long gid : plain.subList(0, 3))
-      group.archive.service.answer(
+      group.archive.service.handle(
           TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", gid, false));
   }
 
@@ -59,7 +59,7 @@ class PlannedRemovalTest {
   }
 
   private List<RemovalDecision> plan(Work work) throws Exception {
-    Reply reply = group.archive.service.answer(WORKER, new Command.PlanRemoval("vol0", work, 0));
+    Reply reply = group.archive.service.handle(WORKER, new Command.PlanRemoval("vol0", work, 0));
     return group.decisions(reply);
   }
 
@@ -67,35 +67,41 @@ class PlannedRemovalTest {
     return group.points().stream().map(Point::gid).toList();
   }
 
-  private void carryOut(Work work) throws Exception {
+  private void execute(Work work) throws Exception {
     group.archive.start("run/it", 20, work);
     assertThat(group.archive.await("run/it").state()).isEqualTo(OperationReport.State.DONE);
   }
 
-  private static List<Long> going(List<RemovalDecision> fates) {
-    return fates.stream().filter(fate -> !fate.stays()).map(RemovalDecision::gid).toList();
+  private static List<Long> going(List<RemovalDecision> dispositions) {
+    return dispositions.stream()
+        .filter(disposition -> !disposition.isRetained())
+        .map(RemovalDecision::gid)
+        .toList();
   }
 
   @Test
   void aMergeRemovesWhatItsPlanNames() throws Exception {
     List<Long> before = gids();
-    group.archive.service.answer(
+    group.archive.service.handle(
         WORKER, new Command.TakeHold("export/1", "vol0", plain.get(1), Duration.ofHours(1)));
     String target = "0-" + LAST;
     Work merge = new Work.Merge(0, LAST, Optional.of(TwinGroup.grant("merge", target, "n1")));
-    List<RemovalDecision> fates = plan(merge);
+    List<RemovalDecision> dispositions = plan(merge);
     assertThat(gids()).isEqualTo(before);
-    assertThat(going(fates)).contains(plain.get(0), plain.get(2)).doesNotContain(plain.get(1));
-    assertThat(fates)
-        .filteredOn(fate -> fate.gid() == plain.get(1))
+    assertThat(going(dispositions))
+        .contains(plain.get(0), plain.get(2))
+        .doesNotContain(plain.get(1));
+    assertThat(dispositions)
+        .filteredOn(disposition -> disposition.gid() == plain.get(1))
         .singleElement()
         .extracting(RemovalDecision::reasons)
         .isEqualTo(List.of("held"));
-    assertThat(fates).anyMatch(fate -> fate.reasons().equals(List.of("snapshot 's2'")));
+    assertThat(dispositions)
+        .anyMatch(disposition -> disposition.reasons().equals(List.of("snapshot 's2'")));
 
-    carryOut(merge);
+    execute(merge);
     List<Long> left = new ArrayList<>(before);
-    left.removeAll(going(fates));
+    left.removeAll(going(dispositions));
     assertThat(gids()).isEqualTo(left);
   }
 
@@ -105,25 +111,25 @@ class PlannedRemovalTest {
     long oldest = plain.get(2);
     Work apply =
         new Work.Apply(oldest, Optional.of(TwinGroup.grant("apply", Long.toString(oldest), "n1")));
-    List<RemovalDecision> fates = plan(apply);
+    List<RemovalDecision> dispositions = plan(apply);
     assertThat(gids()).isEqualTo(before);
-    assertThat(fates.getLast().gid()).isEqualTo(oldest);
-    assertThat(going(fates)).isNotEmpty().doesNotContain(oldest);
+    assertThat(dispositions.getLast().gid()).isEqualTo(oldest);
+    assertThat(going(dispositions)).isNotEmpty().doesNotContain(oldest);
 
-    carryOut(apply);
+    execute(apply);
     List<Long> left = new ArrayList<>(before);
-    left.removeAll(going(fates));
+    left.removeAll(going(dispositions));
     assertThat(gids()).isEqualTo(left).startsWith(oldest);
   }
 
   /** Rule X10. */
   @Test
   void anApplyThatWouldBeRefusedIsAlreadyRefusedInItsPlan() throws Exception {
-    group.archive.service.answer(
+    group.archive.service.handle(
         WORKER, new Command.TakeHold("export/1", "vol0", plain.get(0), Duration.ofHours(1)));
     assertThatThrownBy(() -> plan(new Work.Apply(plain.get(2), Optional.empty())))
-        .asInstanceOf(type(RefusedException.class))
-        .extracting(e -> e.refusal().code())
-        .isEqualTo(RefusalCode.HELD);
+        .asInstanceOf(type(BackstayException.class))
+        .extracting(e -> e.error().code())
+        .isEqualTo(ErrorCode.HELD);
   }
 }

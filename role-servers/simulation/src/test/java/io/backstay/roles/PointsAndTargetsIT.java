@@ -9,15 +9,15 @@ import static io.backstay.roles.TwinGroup.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RequestingRun;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -46,8 +46,7 @@ class PointsAndTargetsIT {
     group.backUp("r1/backup", 2);
     group.restored("r2/restore", 0, "/restore/a");
     group.archive.start("r3/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r3/restore")))
-        .isEqualTo(RefusalCode.NOT_EMPTY);
+    assertThat(TwinGroup.refusal(group.archive.await("r3/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
   }
 
   /**
@@ -58,8 +57,7 @@ class PointsAndTargetsIT {
     group.backUp("r1/backup", 2);
     group.archive.disk.devices().create("/restore/a.partial", 0).close();
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
-        .isEqualTo(RefusalCode.NOT_EMPTY);
+    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
     assertThat(group.archive.disk.directory("/restore").list()).containsExactly("a.partial");
   }
 
@@ -67,38 +65,38 @@ class PointsAndTargetsIT {
   @Test
   void aTargetCanBeExaminedWithoutARestore() throws Exception {
     group.backUp("r1/backup", 2);
-    assertThat(examined("/restore/a", SIZE).kind()).isEqualTo(DeviceFacts.Kind.ABSENT);
+    assertThat(examined("/restore/a", SIZE).kind()).isEqualTo(DeviceInfo.Kind.ABSENT);
     assertThat(group.archive.disk.directory("/restore").list()).isEmpty();
     group.restored("r2/restore", 0, "/restore/a");
     assertThat(examined("/restore/a", SIZE).empty()).isFalse();
     assertThatThrownBy(() -> examined("/restore/a", SIZE + MIB))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.TOO_SMALL));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.TOO_SMALL));
     assertThatThrownBy(() -> examined("/restore/no/such/a", SIZE))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.NOT_FOUND));
   }
 
   /** Rule W11. */
   @Test
   void aRestoreRootIsOfferedOnlyIfATenthOfTheDiskStaysFree() throws Exception {
     long diskBytes = group.archive.disk.devices().fileSystemBytes("/restore/a");
-    long room = group.archive.disk.devices().freeBytes("/restore/a") - diskBytes / 100 * 10;
+    long space = group.archive.disk.devices().freeBytes("/restore/a") - diskBytes / 100 * 10;
 
-    assertThat(group.archive.service.answer(WORKER, new Command.FindRestoreRoot(room)))
+    assertThat(group.archive.service.handle(WORKER, new Command.FindRestoreRoot(space)))
         .isEqualTo(new Reply.RestoreRoot("/restore"));
     assertThatThrownBy(
-            () -> group.archive.service.answer(WORKER, new Command.FindRestoreRoot(room + 1)))
+            () -> group.archive.service.handle(WORKER, new Command.FindRestoreRoot(space + 1)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.TOO_SMALL));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.TOO_SMALL));
   }
 
-  private DeviceFacts examined(String path, long sizeBytes) throws Exception {
+  private DeviceInfo examined(String path, long sizeBytes) throws Exception {
     Command examine = new Command.ExamineTarget("vol0", 0, sizeBytes, path);
-    return ((Reply.DeviceFound) group.archive.service.answer(WORKER, examine)).facts();
+    return ((Reply.DeviceFound) group.archive.service.handle(WORKER, examine)).info();
   }
 
   /** Regression test: this was retried forever. */
@@ -106,8 +104,7 @@ class PointsAndTargetsIT {
   void aTargetInAMissingDirectoryIsRefusedImmediately() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.start("r2/restore", 0, restore(0, "/restore/no/such/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
-        .isEqualTo(RefusalCode.NOT_FOUND);
+    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_FOUND);
   }
 
   @Test
@@ -119,7 +116,7 @@ class PointsAndTargetsIT {
             "n1",
             Optional.empty(),
             "/restore/a",
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             4 * MIB,
             Optional.empty());
     group.archive.start("r2/restore", 0, slow);
@@ -130,7 +127,7 @@ class PointsAndTargetsIT {
     group.archive.dieAndStart();
 
     assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
-        .isEqualTo(RefusalCode.TARGET_CHANGED);
+        .isEqualTo(ErrorCode.TARGET_CHANGED);
   }
 
   @Test
@@ -142,7 +139,7 @@ class PointsAndTargetsIT {
             "n1",
             Optional.empty(),
             "/restore/a",
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             8 * MIB,
             Optional.empty());
     group.archive.start("r2/restore", 0, slow);
@@ -168,7 +165,7 @@ class PointsAndTargetsIT {
             "n1",
             Optional.empty(),
             "/restore/a",
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             8 * MIB,
             Optional.empty());
     group.archive.start("r2/restore", 0, slow);
@@ -197,25 +194,27 @@ class PointsAndTargetsIT {
     group.permitted = List.of(permission("n1:/etc/a"));
     assertThat(group.archive.await("r2/restore").state()).isEqualTo(State.DONE);
     assertThat(read(group.archive.disk, "/etc/a")).isEqualTo(content);
-    assertThat(group.archive.watch("r3/restore").running()).isTrue();
+    assertThat(group.archive.watch("r3/restore").isRunning()).isTrue();
   }
 
   @Test
   void aGrantIsForOneRestoreRuleK5() throws Exception {
     group.backUp("r1/backup", 2);
-    Optional<Signed> path = Optional.of(permission("n1:/etc/a"));
+    Optional<SignedContent> path = Optional.of(permission("n1:/etc/a"));
     group.archive.start(
-        "r4/restore", 0, restore(0, "/etc/a", Optional.empty(), Work.Overwrite.ONLY_EMPTY, path));
+        "r4/restore",
+        0,
+        restore(0, "/etc/a", Optional.empty(), Work.OverwriteMode.ONLY_EMPTY, path));
     assertThat(group.archive.await("r4/restore").state()).isEqualTo(State.DONE);
 
-    Optional<Signed> grant = Optional.of(grant("restore", "/etc/a", "n1"));
-    Work over = restore(0, "/etc/a", Optional.empty(), Work.Overwrite.OVERWRITE, grant);
+    Optional<SignedContent> grant = Optional.of(grant("restore", "/etc/a", "n1"));
+    Work over = restore(0, "/etc/a", Optional.empty(), Work.OverwriteMode.OVERWRITE, grant);
     group.archive.start("r5/restore", 0, over);
     assertThat(group.archive.await("r5/restore").state()).isEqualTo(State.DONE);
     group.archive.start("r6/restore", 0, over);
     assertThat(TwinGroup.refusal(group.archive.await("r6/restore")))
         .as("one grant is for one operation")
-        .isEqualTo(RefusalCode.NOT_AUTHORISED);
+        .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
 
   @Test
@@ -230,10 +229,10 @@ class PointsAndTargetsIT {
             0,
             "/restore/longer",
             Optional.empty(),
-            Work.Overwrite.OVERWRITE,
+            Work.OverwriteMode.OVERWRITE,
             Optional.of(grant("restore", "/restore/longer", "n2")));
     group.archive.start("r3/restore", 0, over);
-    assertThat(group.archive.await("r3/restore").refusal().orElseThrow().found())
+    assertThat(group.archive.await("r3/restore").error().orElseThrow().found())
         .contains(Integer.toString(SIZE), Integer.toString(SIZE + 4096));
   }
 
@@ -246,7 +245,7 @@ class PointsAndTargetsIT {
             0,
             "/dev/target",
             Optional.empty(),
-            Work.Overwrite.OVERWRITE,
+            Work.OverwriteMode.OVERWRITE,
             Optional.of(grant("restore", "/dev/target", "n1")));
     group.archive.start("r2/restore", 0, over);
     assertThat(group.archive.await("r2/restore").state()).isEqualTo(State.DONE);
@@ -258,28 +257,28 @@ class PointsAndTargetsIT {
   void neitherAHeldPointNorTheNewestIsDeletedRuleX10() throws Exception {
     group.backUp("r1/backup", 2);
     group.backUp("r2/backup", 3);
-    group.archive.service.answer(WORKER, new Command.TakeHold("h", "vol0", 0, Duration.ofHours(1)));
+    group.archive.service.handle(WORKER, new Command.TakeHold("h", "vol0", 0, Duration.ofHours(1)));
     group.archive.dieAndStart();
-    assertDeleteRefused("r3/delete", 4, 0, RefusalCode.HELD);
-    group.archive.service.answer(WORKER, new Command.ReleaseHold("h", "vol0"));
-    assertDeleteRefused("r4/delete", 4, 1, RefusalCode.NEWEST_POINT);
-    assertDeleteRefused("r5/delete", 4, 9, RefusalCode.POINT_NOT_FOUND);
+    assertDeleteRefused("r3/delete", 4, 0, ErrorCode.HELD);
+    group.archive.service.handle(WORKER, new Command.ReleaseHold("h", "vol0"));
+    assertDeleteRefused("r4/delete", 4, 1, ErrorCode.NEWEST_POINT);
+    assertDeleteRefused("r5/delete", 4, 9, ErrorCode.POINT_NOT_FOUND);
 
     group.archive.start(
         "r6/delete", 4, new Work.DeletePoint(0, Optional.of(grant("delete-point", "0", "n2"))));
 
     assertThat(group.archive.await("r6/delete").state()).isEqualTo(State.DONE);
     assertThat(group.points()).extracting(Point::gid).containsExactly(1L);
-    group.archive.service.answer(TwinGroup.OPERATOR, new Command.UndeletePoint("vol0", 0));
+    group.archive.service.handle(TwinGroup.OPERATOR, new Command.UndeletePoint("vol0", 0));
     assertThat(group.points()).as("rule U13").extracting(Point::gid).containsExactly(0L, 1L);
   }
 
-  private void assertDeleteRefused(String operation, long epoch, long gid, RefusalCode code) {
+  private void assertDeleteRefused(String operation, long epoch, long gid, ErrorCode code) {
     Work delete =
         new Work.DeletePoint(gid, Optional.of(grant("delete-point", Long.toString(gid), "n1")));
     assertThatThrownBy(() -> group.archive.start(operation, epoch, delete))
         .isInstanceOfSatisfying(
-            RefusedException.class, e -> assertThat(e.refusal().code()).isEqualTo(code));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(code));
   }
 
   @Test
@@ -288,8 +287,8 @@ class PointsAndTargetsIT {
     assertThatThrownBy(
             () -> group.archive.start("r2/clear", 3, new Work.ClearVolume(Optional.empty())))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.GRANT_REQUIRED));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.GRANT_REQUIRED));
     group.archive.start(
         "r3/clear", 3, new Work.ClearVolume(Optional.of(grant("clear-volume", "", "n1"))));
     assertThat(group.archive.await("r3/clear").state()).isEqualTo(State.DONE);

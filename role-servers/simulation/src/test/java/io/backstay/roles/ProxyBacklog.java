@@ -4,21 +4,21 @@ import io.backstay.chain.Snap;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Session;
-import io.backstay.model.Shipping;
+import io.backstay.model.LogSession;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.proxy.ProxyService;
-import io.backstay.proxy.ProxyVolume;
+import io.backstay.proxy.ProxyVolumeMetadata;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
-import io.backstay.server.RoleParts;
+import io.backstay.seam.Env;
 import io.backstay.server.ServerConfig;
-import io.backstay.space.ReservedDirectory;
+import io.backstay.server.ServerContext;
+import io.backstay.space.ReserveBackedDirectory;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.volume.Ledger;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.OperationLedger;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
@@ -51,7 +51,8 @@ import java.util.function.ToIntFunction;
  * <p>Arguments: an empty directory, the number of volumes, and the number of diffs per volume.
  */
 final class ProxyBacklog {
-  private static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
+  private static final LogSession SESSION =
+      new LogSession(1, new SessionUuid(1, 2), Optional.of(0L), 0);
   private static final List<String> ARCHIVES = List.of("a0", "a1");
   private static final int WDIFF_BYTES = 4096;
 
@@ -74,7 +75,7 @@ final class ProxyBacklog {
     for (int i = 0; i < volumes; i++) generate("vol" + i, diffs);
     report("generated");
     startProxy();
-    require(count(Reply.SpoolFacts::diffs) == volumes * diffs, "the proxy finds all diffs");
+    require(count(Reply.SpoolInfo::diffs) == volumes * diffs, "the proxy finds all diffs");
     report("started");
     listen(group.archive);
     awaitNone(spool -> spool.deliveries().getFirst().diffs());
@@ -83,18 +84,18 @@ final class ProxyBacklog {
     startProxy();
     report("restarted");
     awaitNone(spool -> spool.deliveries().getFirst().oldest().isPresent() ? 1 : 0);
-    require(count(Reply.SpoolFacts::diffs) == volumes * diffs, "all diffs stay for a1");
+    require(count(Reply.SpoolInfo::diffs) == volumes * diffs, "all diffs stay for a1");
     report("a0 is ready for new diffs");
     listen(group.otherArchive);
-    awaitNone(Reply.SpoolFacts::diffs);
+    awaitNone(Reply.SpoolInfo::diffs);
     int all = received.values().stream().mapToInt(BitSet::cardinality).sum();
     require(all == ARCHIVES.size() * volumes * diffs, "both archives have all diffs");
     report("drained");
   }
 
   private void generate(String volume, int diffs) throws IOException {
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume(volume)
             .kind(VolumeKind.LOGGED)
@@ -104,16 +105,17 @@ final class ProxyBacklog {
             .archives(ARCHIVES)
             .primary("a0")
             .log(Optional.of(Brief.logPlan("/log", 32 * TwinGroup.MIB, TwinGroup.MIB)))
-            .shipping(Optional.of(Shipping.by(List.of("p0"))))
+            .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
             .build();
-    ProxyVolume known =
-        new ProxyVolume(
+    ProxyVolumeMetadata known =
+        new ProxyVolumeMetadata(
             volume,
-            ProxyVolume.State.STARTED,
+            ProxyVolumeMetadata.State.STARTED,
             Optional.of(TwinGroup.signed(record)),
             Optional.of(record),
-            Ledger.EMPTY);
-    new VolumeStore<>(FileDirectory.at(directory), ProxyVolume.class, _ -> null)
+            OperationLedger.EMPTY);
+    new VolumeMetadataStore<>(
+            FileDirectory.openOrCreate(directory), ProxyVolumeMetadata.class, _ -> null)
         .update(volume, _ -> known);
     BitSet atA0 = new BitSet();
     atA0.set(1, diffs + 1);
@@ -138,8 +140,8 @@ final class ProxyBacklog {
               Bytes.of(new byte[0]),
               Bytes.of(
                   ByteBuffer.allocate(4).order(ByteOrder.LITTLE_ENDIAN).putInt(checksum).array()));
-      Files.write(spool.resolve(sidecar.fileName()), sidecar.encodeTwice());
-      Files.write(spool.resolve(sidecar.diff(true).fileName()), content);
+      Files.write(spool.resolve(sidecar.fileName()), sidecar.encodeFile());
+      Files.write(spool.resolve(sidecar.toDiff(true).fileName()), content);
     }
   }
 
@@ -154,12 +156,12 @@ final class ProxyBacklog {
     MemoryNetwork network = new MemoryNetwork(group.wire, server.self);
     proxy =
         new ProxyService(
-            new RoleParts(
+            new ServerContext(
                 config,
                 "test",
-                ReservedDirectory.over(FileDirectory.at(directory), 0),
+                ReserveBackedDirectory.wrap(FileDirectory.openOrCreate(directory), 0),
                 server.disk.devices(),
-                Time.system(),
+                Env.system(),
                 (_, address) -> network.connect(address),
                 new TwinServers(server.self, group),
                 TwinParts.RECORDS,
@@ -189,7 +191,7 @@ final class ProxyBacklog {
       channel.send(Frame.of(new Message.WdiffsReady(Optional.empty())));
       while (channel.receive().message() instanceof Message.WdiffOffer(Bytes offered)) {
         DiffSidecar sidecar = DiffSidecar.decode("an offer", offered.toArray());
-        int gid = (int) sidecar.end().gid();
+        int gid = (int) sidecar.endCut().gid();
         BitSet known = received.computeIfAbsent(archive + sidecar.volume(), _ -> new BitSet());
         if (!known.get(gid)) {
           channel.send(Frame.of(new Message.WdiffVerdict(1, gid, Verdict.ACCEPT, "")));
@@ -204,14 +206,14 @@ final class ProxyBacklog {
     }
   }
 
-  private int count(ToIntFunction<Reply.SpoolFacts> what) throws Exception {
-    Reply reply = proxy.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private int count(ToIntFunction<Reply.SpoolInfo> what) throws Exception {
+    Reply reply = proxy.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes().stream().map(volume -> volume.spool().orElseThrow()).mapToInt(what).sum();
   }
 
-  private void awaitNone(ToIntFunction<Reply.SpoolFacts> what) throws Exception {
-    while (count(what) > 0) Time.system().sleep(Duration.ofMillis(100));
+  private void awaitNone(ToIntFunction<Reply.SpoolInfo> what) throws Exception {
+    while (count(what) > 0) Env.system().sleep(Duration.ofMillis(100));
   }
 
   private static void require(boolean holds, String what) {

@@ -4,11 +4,11 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RestoreInPlace;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
@@ -27,7 +27,7 @@ class ReplacedSourceTest {
   private static final int BYTES = 3 * MIB + 512;
 
   private final TwinGroup group = new TwinGroup(FasterTime.by(20));
-  private ProtectionRecord record;
+  private VolumeRecord record;
   private byte[] content;
   private long gid;
   private boolean discard;
@@ -37,7 +37,7 @@ class ReplacedSourceTest {
   void begin() throws Exception {
     group.start();
     content = group.addVolume(BYTES, 1);
-    SourceIdentity source = SourceIdentity.at(group.storage.disk.devices(), TwinGroup.SOURCE);
+    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), TwinGroup.SOURCE);
     record = TwinGroup.record(BYTES).withSource(TwinGroup.SOURCE, source);
     goBy(record);
     gid = group.backUp("run/full", runs++).gid();
@@ -48,7 +48,7 @@ class ReplacedSourceTest {
     group.die();
   }
 
-  private void goBy(ProtectionRecord next) throws Exception {
+  private void goBy(VolumeRecord next) throws Exception {
     String operation = "run/set" + runs;
     group.storage.start(operation, runs++, TwinGroup.set(next));
     assertThat(group.storage.await(operation).state()).isEqualTo(OperationReport.State.DONE);
@@ -60,7 +60,7 @@ class ReplacedSourceTest {
     group.storage.start(
         operation,
         runs++,
-        new RestoreInPlace(
+        new RestoreInPlaceRequest(
             Optional.of(gid), "a0", group.archive.address, grant, discard, Optional.empty()));
     return group.storage.await(operation);
   }
@@ -117,8 +117,8 @@ class ReplacedSourceTest {
       assertThat(group.backUp("run/used", runs++).gid()).isGreaterThan(gid);
       assertThatThrownBy(this::restore)
           .isInstanceOfSatisfying(
-              RefusedException.class,
-              e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.IN_USE));
+              BackstayException.class,
+              e -> assertThat(e.error().code()).isEqualTo(ErrorCode.IN_USE));
       assertThat(TwinGroup.read(group.storage.disk, TwinGroup.SOURCE)).isEqualTo(now);
     }
     restored();
@@ -131,8 +131,8 @@ class ReplacedSourceTest {
     SourceIdentity source = restored().source().orElseThrow();
     assertThatThrownBy(() -> group.backUp("run/early", runs++))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.WRONG_STATE));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.WRONG_STATE));
     goBy(record.withSource(TwinGroup.SOURCE, source));
     assertThat(group.backUp("run/after", runs++).gid()).isGreaterThan(gid);
   }
@@ -141,12 +141,12 @@ class ReplacedSourceTest {
   void foreignDataIsNotOverwritten() throws Exception {
     group.storage.disk.devices().delete(TwinGroup.SOURCE);
     try (BlockDevice other = group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES)) {
-      other.write(0, BufferPool.aligned(4096).put(7, (byte) 1).limit(4096));
+      other.write(0, BufferPool.allocateAligned(4096).put(7, (byte) 1).limit(4096));
     }
     assertThatThrownBy(this::restore)
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.SOURCE_REPLACED));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.SOURCE_REPLACED));
   }
 
   /** The volume has grown since the point was made. */
@@ -156,7 +156,7 @@ class ReplacedSourceTest {
     group.storage.disk.devices().delete(TwinGroup.SOURCE);
     group.storage.disk.devices().create(TwinGroup.SOURCE, more).close();
     group.rewriteSource(more, 3);
-    SourceIdentity source = SourceIdentity.at(group.storage.disk.devices(), TwinGroup.SOURCE);
+    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), TwinGroup.SOURCE);
     goBy(record.withSource(TwinGroup.SOURCE, source).withSize(more));
     content = java.util.Arrays.copyOf(content, more);
     restored();

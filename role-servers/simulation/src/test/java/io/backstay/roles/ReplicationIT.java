@@ -4,14 +4,14 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.model.WorkResult.Way;
+import io.backstay.model.WorkResult.ReplicationMethod;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.twin.Brief;
@@ -30,16 +30,16 @@ class ReplicationIT extends TwoArchives {
   @Test
   void theOtherArchiveGetsEverythingAndLaterOnlyDiffs() throws Exception {
     begin();
-    assertThat(replicated().way()).isEqualTo(Way.FULL);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.FULL);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
     snapshots(3);
     WorkResult.Replicated later = replicated();
-    assertThat(later.way()).isEqualTo(Way.DIFFS);
+    assertThat(later.method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(later.bytesSent()).isLessThan(4 * MIB);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
-    assertThat(replicated().way()).isEqualTo(Way.NOTHING);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.NOTHING);
     group.otherArchive.dieAndStart();
     assertReplicasAreRight();
   }
@@ -51,7 +51,7 @@ class ReplicationIT extends TwoArchives {
     replicated(true);
     assertThat(gids(replicas())).containsExactly(source.newest());
     snapshots(2);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertReplicasAreRight();
   }
 
@@ -64,10 +64,10 @@ class ReplicationIT extends TwoArchives {
     long newest = source.newest();
     assertThatThrownBy(() -> group.archive.start("apply", 9, apply(newest)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
+            BackstayException.class,
             refused -> {
-              assertThat(refused.refusal().code()).isEqualTo(RefusalCode.HELD);
-              assertThat(refused.refusal().found()).contains("replica/a1");
+              assertThat(refused.error().code()).isEqualTo(ErrorCode.HELD);
+              assertThat(refused.error().found()).contains("replica/a1");
             });
     // No replication can continue after the volume was removed.
     WorkResult cleared = done(group.archive, CLEAR, 9);
@@ -125,7 +125,7 @@ class ReplicationIT extends TwoArchives {
     goBy(record.withReplica("a1"));
     LoggedSource.await(() -> spooled() == 0);
     group.otherArchive.start();
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
   }
@@ -160,7 +160,7 @@ class ReplicationIT extends TwoArchives {
     group.proxy.disk.capacity(Long.MAX_VALUE);
     group.otherArchive.start();
     snapshots(1);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
   }
@@ -237,7 +237,7 @@ class ReplicationIT extends TwoArchives {
     source.model = Arrays.copyOf(source.model, larger);
     source.putRandom(BYTES, MIB);
     snapshots(1);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(replicas().getLast().sizeBytes()).isEqualTo(larger);
     assertReplicasAreRight();
   }
@@ -251,12 +251,12 @@ class ReplicationIT extends TwoArchives {
     source.snapshot("run/changed");
     source.awaitPoint(source.newest());
     try (BlockDevice seed = group.otherArchive.disk.devices().create("/restore/seed", BYTES)) {
-      seed.write(0, BufferPool.aligned(BYTES).put(0, older).limit(BYTES));
+      seed.write(0, BufferPool.allocateAligned(BYTES).put(0, older).limit(BYTES));
       seed.flush();
     }
     Work.Replicate seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/seed"), false);
     var result = (WorkResult.Replicated) done(group.archive, seeded, 0);
-    assertThat(result.way()).isEqualTo(Way.FULL);
+    assertThat(result.method()).isEqualTo(ReplicationMethod.FULL);
     assertThat(result.bytesSent()).isBetween((long) MIB, 3L * MIB);
     assertReplicasAreRight();
   }
@@ -267,7 +267,7 @@ class ReplicationIT extends TwoArchives {
     Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/none"), false);
     group.archive.start("run/seeded", 0, seeded);
     OperationReport report = group.archive.await("run/seeded");
-    assertThat(report.refusal().orElseThrow().code()).isEqualTo(RefusalCode.NOT_FOUND);
+    assertThat(report.error().orElseThrow().code()).isEqualTo(ErrorCode.NOT_FOUND);
     assertThat(replicas()).isEmpty();
   }
 
@@ -293,11 +293,11 @@ class ReplicationIT extends TwoArchives {
     begin();
     replicated();
     source.write(20);
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     done(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 5);
     snapshots(2);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
   }
@@ -310,13 +310,13 @@ class ReplicationIT extends TwoArchives {
     snapshots(2);
     long newest = source.newest();
     // The last replication's hold would block the apply for several days.
-    group.archive.service.answer(TwinGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
+    group.archive.service.handle(TwinGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
     done(group.archive, apply(newest), 9);
-    assertThat(replicated().way()).isEqualTo(Way.BRIDGE);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.BRIDGE);
     assertThat(gids(replicas())).contains(newest);
     assertReplicasAreRight();
     snapshots(1);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertReplicasAreRight();
   }
 
@@ -340,8 +340,8 @@ class ReplicationIT extends TwoArchives {
     begin();
     replicated();
     snapshots(3);
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     source.write(20);
     source.history.put(group.backUp("run/again", 9).gid(), source.model.clone());
     snapshots(3);
@@ -350,7 +350,7 @@ class ReplicationIT extends TwoArchives {
         said -> {
           if (said instanceof Message.ImageResume) images[0]++;
         };
-    assertThat(replicated().way()).isEqualTo(Way.BRIDGE);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.BRIDGE);
     assertThat(images[0]).isOne();
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
@@ -360,15 +360,17 @@ class ReplicationIT extends TwoArchives {
   void aVolumeThatGrowsIsReplicatedWithItsSize() throws Exception {
     begin();
     replicated();
-    ProtectionRecord record =
-        source.record(3, BYTES + 2 * MIB, Shipping.by(List.of("p0"))).withReplica("a1");
-    ProtectionRecord grown = record.withVersion(3);
+    VolumeRecord record =
+        source
+            .record(3, BYTES + 2 * MIB, ShippingSettings.defaults(List.of("p0")))
+            .withReplica("a1");
+    VolumeRecord grown = record.withVersion(3);
     for (TwinGroup.Server server : List.of(group.otherArchive, group.archive, group.storage))
       done(server, TwinGroup.resize(grown), 9);
     source.model = java.util.Arrays.copyOf(source.model, BYTES + 2 * MIB);
     source.putRandom(BYTES, MIB);
     snapshots(2);
-    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(replicas().getLast().sizeBytes()).isEqualTo(BYTES + 2 * MIB);
     assertReplicasAreRight();
   }

@@ -5,15 +5,15 @@ import static io.backstay.roles.TwinGroup.SOURCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.BlockDevice;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
@@ -39,8 +39,8 @@ class ResizeTest {
     group.start();
   }
 
-  private static ProtectionRecord plain(long version, long bytes) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord plain(long version, long bytes) {
+    return VolumeRecord.builder()
         .version(version)
         .volume("vol0")
         .kind(VolumeKind.PLAIN)
@@ -52,9 +52,9 @@ class ResizeTest {
         .build();
   }
 
-  private ProtectionRecord logged(long version, long bytes) throws Exception {
-    Reply.OwnPlace own = group.ownPlace();
-    return ProtectionRecord.builder()
+  private VolumeRecord logged(long version, long bytes) throws Exception {
+    Reply.DefaultPaths own = group.ownPlace();
+    return VolumeRecord.builder()
         .version(version)
         .volume("vol0")
         .kind(VolumeKind.LOGGED)
@@ -65,28 +65,32 @@ class ResizeTest {
         .primary("a0")
         .log(
             Optional.of(
-                new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
+                new WriteLogConfig(
+                    own.log(),
+                    16L << 20,
+                    1 << 20,
+                    LogFullPolicy.BLOCK,
+                    WriteLogConfig.CUT_SECONDS)))
         .build();
   }
 
-  private void resized(TwinGroup.Server server, String run, long epoch, ProtectionRecord to)
+  private void resized(TwinGroup.Server server, String run, long epoch, VolumeRecord to)
       throws Exception {
     String operation = run + "/" + server.self.name();
     server.start(operation, epoch, TwinGroup.resize(to));
     assertThat(server.await(operation).state()).isEqualTo(State.DONE);
-    assertThat(facts(server).recordVersion()).isEqualTo(to.version());
+    assertThat(info(server).recordVersion()).isEqualTo(to.version());
   }
 
-  private RefusalCode refusal(
-      TwinGroup.Server server, String run, long epoch, ProtectionRecord to) {
-    RefusedException[] found = new RefusedException[1];
+  private ErrorCode refusal(TwinGroup.Server server, String run, long epoch, VolumeRecord to) {
+    BackstayException[] found = new BackstayException[1];
     assertThatThrownBy(() -> server.start(run, epoch, TwinGroup.resize(to)))
-        .isInstanceOfSatisfying(RefusedException.class, refused -> found[0] = refused);
-    return found[0].refusal().code();
+        .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
+    return found[0].error().code();
   }
 
-  private Reply.VolumeFacts facts(TwinGroup.Server server) throws Exception {
-    return ((Reply.Volumes) server.service.answer(TwinGroup.WORKER, new Command.ListVolumes()))
+  private Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
+    return ((Reply.Volumes) server.service.handle(TwinGroup.WORKER, new Command.ListVolumes()))
         .volumes()
         .getFirst();
   }
@@ -109,9 +113,9 @@ class ResizeTest {
     resized(group.archive, "r2", 3, plain(2, 3 * MIB));
     // A backup with the old size would cut off the end of a grown file system.
     group.storage.start("r3/backup", 4, group.backup());
-    assertThat(group.storage.await("r3/backup").refusal().orElseThrow())
-        .satisfies(refusal -> assertThat(refusal.code()).isEqualTo(RefusalCode.SOURCE_GREW))
-        .satisfies(refusal -> assertThat(refusal.next()).contains("backstay backup hash vol0"));
+    assertThat(group.storage.await("r3/backup").error().orElseThrow())
+        .satisfies(error -> assertThat(error.code()).isEqualTo(ErrorCode.SOURCE_GREW))
+        .satisfies(error -> assertThat(error.next()).contains("backstay backup hash vol0"));
     resized(group.storage, "r4", 5, plain(2, 3 * MIB));
     group.backUp("r5/backup", 6);
     assertThat(group.points().stream().map(Point::sizeBytes)).containsExactly(2L * MIB, 3L * MIB);
@@ -127,7 +131,7 @@ class ResizeTest {
     resized(group.storage, "r1", 2, plain(2, 3 * MIB));
     group.storage.start("r2/backup", 3, group.backup());
     assertThat(TwinGroup.refusal(group.storage.await("r2/backup")))
-        .isEqualTo(RefusalCode.NOT_AUTHORISED);
+        .isEqualTo(ErrorCode.NOT_AUTHORISED);
     resized(group.archive, "r3", 4, plain(2, 3 * MIB));
     group.backUp("r4/backup", 5);
     assertThat(group.points()).hasSize(1);
@@ -136,9 +140,8 @@ class ResizeTest {
   @Test
   void aPlainVolumeIsNeverLargerThanItsSource() throws Exception {
     group.addVolume(2 * MIB, 1);
-    assertThat(refusal(group.storage, "r1/x", 2, plain(2, 3 * MIB)))
-        .isEqualTo(RefusalCode.TOO_SMALL);
-    assertThat(facts(group.storage).sizeBytes()).isEqualTo(2 * MIB);
+    assertThat(refusal(group.storage, "r1/x", 2, plain(2, 3 * MIB))).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(info(group.storage).sizeBytes()).isEqualTo(2 * MIB);
   }
 
   @Test
@@ -146,12 +149,12 @@ class ResizeTest {
     group.addVolume(2 * MIB, 1);
     group.backUp("r1/backup", 2);
     for (TwinGroup.Server server : List.of(group.storage, group.archive)) {
-      assertThat(refusal(server, "r2/x", 3, plain(2, MIB))).isEqualTo(RefusalCode.WOULD_SHRINK);
+      assertThat(refusal(server, "r2/x", 3, plain(2, MIB))).isEqualTo(ErrorCode.WOULD_SHRINK);
       resized(server, "r3", 4, plain(3, 2 * MIB));
       assertThat(refusal(server, "r4/x", 5, plain(2, 2 * MIB)))
-          .isEqualTo(RefusalCode.VERSION_CONFLICT);
-      ProtectionRecord other =
-          ProtectionRecord.builder()
+          .isEqualTo(ErrorCode.VERSION_CONFLICT);
+      VolumeRecord other =
+          VolumeRecord.builder()
               .version(4)
               .volume("vol9")
               .kind(VolumeKind.PLAIN)
@@ -161,7 +164,7 @@ class ResizeTest {
               .archives(List.of("a0"))
               .primary("a0")
               .build();
-      assertThat(refusal(server, "r5/x", 5, other)).isEqualTo(RefusalCode.VERSION_CONFLICT);
+      assertThat(refusal(server, "r5/x", 5, other)).isEqualTo(ErrorCode.VERSION_CONFLICT);
     }
   }
 
@@ -174,20 +177,20 @@ class ResizeTest {
     resized(group.archive, "r3", 4, plain(3, 2 * MIB));
     resized(group.storage, "r3", 4, plain(3, 2 * MIB));
     group.backUp("r4/backup", 5);
-    assertThat(refusal(group.archive, "r5/x", 4, plain(4, 3 * MIB))).isEqualTo(RefusalCode.FENCED);
+    assertThat(refusal(group.archive, "r5/x", 4, plain(4, 3 * MIB))).isEqualTo(ErrorCode.FENCED);
   }
 
   /** Once the storage has the answer, the transfer must not block the next operation. */
   @Test
   void anArchiveAcceptsTheNextOperationAsSoonAsItCommitsAnImage() throws Exception {
     group.addVolume(2 * MIB, 1);
-    AtomicReference<RefusedException> refused = new AtomicReference<>();
+    AtomicReference<BackstayException> refused = new AtomicReference<>();
     group.archive.saying =
         said -> {
           if (!(said instanceof Message.Committed)) return;
           try {
             group.archive.start("r2/a0", 3, TwinGroup.resize(plain(2, 3 * MIB)));
-          } catch (RefusedException e) {
+          } catch (BackstayException e) {
             refused.set(e);
           } catch (IOException | InterruptedException e) {
             throw new AssertionError(e);
@@ -210,13 +213,13 @@ class ResizeTest {
   void aLoggedVolumeWithAStorageOwnedFileGrowsWhileItIsServed() throws Exception {
     addLogged();
     resized(group.storage, "r1", 2, logged(2, 3 * MIB));
-    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
     assertThat(group.storage.disk.devices().examine(logged(1, MIB).device()).sizeBytes())
         .isEqualTo(3 * MIB);
     group.storage.dieAndStart();
-    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
     assertThat(refusal(group.storage, "r2/x", 3, logged(3, 2 * MIB)))
-        .isEqualTo(RefusalCode.WOULD_SHRINK);
+        .isEqualTo(ErrorCode.WOULD_SHRINK);
   }
 
   /** Rules L9 and K3. */
@@ -234,21 +237,21 @@ class ResizeTest {
     while (!died.get()) Thread.onSpinWait();
     group.storage.dieAndStart();
     assertThat(group.storage.await("r1/s0").state()).isEqualTo(State.DONE);
-    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
   }
 
   @Test
   void aVolumeThatIsNotServedDoesNotGrow() throws Exception {
     addLogged();
-    group.storage.service.answer(
+    group.storage.service.handle(
         new Peer("g", "operator", Role.OPERATOR), new Command.StopVolume("vol0"));
     assertThat(refusal(group.storage, "r1/x", 2, logged(2, 3 * MIB)))
-        .isEqualTo(RefusalCode.WRONG_STATE);
+        .isEqualTo(ErrorCode.WRONG_STATE);
   }
 
   @Test
   void aStorageOrAnArchiveThatDoesNotKnowTheVolumeSaysSo() throws Exception {
     for (TwinGroup.Server server : List.of(group.storage, group.archive))
-      assertThat(refusal(server, "r1/x", 1, plain(1, MIB))).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+      assertThat(refusal(server, "r1/x", 1, plain(1, MIB))).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 }

@@ -2,9 +2,9 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RestoreDrill;
+import io.backstay.model.RestoreDrillRequest;
 import io.backstay.model.WorkResult;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -34,7 +34,7 @@ class RestoreDrillTest {
   }
 
   private OperationReport drill() throws Exception {
-    group.archive.start("run/drill", 0, new RestoreDrill(0));
+    group.archive.start("run/drill", 0, new RestoreDrillRequest(0));
     return group.archive.await("run/drill");
   }
 
@@ -43,7 +43,7 @@ class RestoreDrillTest {
         .as("%s", report)
         .containsInstanceOf(WorkResult.Drilled.class)
         .get()
-        .extracting("gid", "machine", "bytesCompared")
+        .extracting("gid", "host", "bytesCompared")
         .containsExactly(0L, "n1", (long) BYTES);
     assertNothingLeft();
   }
@@ -75,7 +75,7 @@ class RestoreDrillTest {
       written.countDown();
       if (written.getCount() == 0) awaitDeath(dead);
     });
-    group.archive.start("run/drill", 0, new RestoreDrill(0));
+    group.archive.start("run/drill", 0, new RestoreDrillRequest(0));
     written.await();
     group.archive.disk.beforeEachOperation(_ -> {});
     group.archive.die();
@@ -96,14 +96,14 @@ class RestoreDrillTest {
   @Test
   void damageIsFound() throws Exception {
     group.archive.disk.rot(VOLUME + "/image-000000.raw", 5 * TwinGroup.MIB, 3);
-    assertThat(TwinGroup.refusal(drill())).isEqualTo(RefusalCode.VERIFICATION_FAILED);
+    assertThat(TwinGroup.refusal(drill())).isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertNothingLeft();
   }
 
   @Test
   void anArchiveWithoutSpaceRefuses() throws Exception {
     group.archive.disk.capacity(BYTES + TwinGroup.MIB);
-    assertThat(TwinGroup.refusal(drill())).isEqualTo(RefusalCode.TOO_SMALL);
+    assertThat(TwinGroup.refusal(drill())).isEqualTo(ErrorCode.TOO_SMALL);
     assertNothingLeft();
   }
 }

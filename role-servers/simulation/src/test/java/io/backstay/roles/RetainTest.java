@@ -4,15 +4,15 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SharedRetention;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
@@ -64,7 +64,7 @@ class RetainTest {
     LoggedSource source = new LoggedSource(group, 8 * MIB);
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     for (int i = 0; i < 6; i++) {
@@ -75,11 +75,14 @@ class RetainTest {
     source.awaitPoint(source.newest());
     long first = gids().getFirst();
     keepLastTwo();
-    List<RemovalDecision> fates = planned();
+    List<RemovalDecision> dispositions = planned();
     WorkResult.Retained retained = (WorkResult.Retained) done("retain", new Work.Retain());
     assertThat(retained.removed()).isPositive();
     List<Long> staying =
-        fates.stream().filter(RemovalDecision::stays).map(RemovalDecision::gid).toList();
+        dispositions.stream()
+            .filter(RemovalDecision::isRetained)
+            .map(RemovalDecision::gid)
+            .toList();
     assertThat(gids()).contains(first).containsExactlyElementsOf(staying);
     for (long gid : gids()) if (source.history.containsKey(gid)) source.assertRestored(gid);
     group.archive.dieAndStart();
@@ -88,7 +91,7 @@ class RetainTest {
   }
 
   private List<RemovalDecision> planned() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, Command.PlanRetention.of("vol0"));
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, Command.PlanRetention.of("vol0"));
     return group.decisions(reply);
   }
 
@@ -99,7 +102,7 @@ class RetainTest {
     LoggedSource source = new LoggedSource(group, 4 * MIB);
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     source.write(5);
@@ -113,7 +116,7 @@ class RetainTest {
         new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC, lock);
     set("lock", locking);
     set("no-lock", LAST_TWO);
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.WORKER, new Command.ReleaseHold("lock/" + locked, "vol0"));
     group.archive.dieAndStart();
 
@@ -135,10 +138,9 @@ class RetainTest {
   }
 
   private void assertRefused(Work work) {
-    assertThatThrownBy(() -> group.archive.start("refused/" + work.kind().word(), 99, work))
+    assertThatThrownBy(() -> group.archive.start("refused/" + work.kind().externalName(), 99, work))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.LOCKED));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.LOCKED));
   }
 
   @Test
@@ -160,15 +162,14 @@ class RetainTest {
     byte[] content = group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     keepLastTwo();
-    group.whenDestroying(_ -> new Reply.Refused(Refusal.of(RefusalCode.STARTING, "not yet")));
+    group.whenDestroying(_ -> new Reply.Refused(ErrorInfo.of(ErrorCode.STARTING, "not yet")));
     group.archive.start("retain", 0, new Work.Retain());
     group.storage.start("run/due", 10, group.backup());
     assertThat(group.storage.awaitWaiting("run/due")).endsWith("retain of vol0 must finish first");
     assertThat(group.restored("restore", 1, "/restore/1")).isEqualTo(content);
     assertThatThrownBy(() -> group.archive.start("second", 0, new Work.Retain()))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.BUSY));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.BUSY));
 
     group.whenDestroying(_ -> new Reply.Done());
     assertThat(group.storage.await("run/due").state()).isEqualTo(OperationReport.State.DONE);
@@ -187,14 +188,14 @@ class RetainTest {
     group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", MIB, 7);
     group.archive.start("damaged", 0, new Work.Verify(0, 0));
     assertThat(TwinGroup.refusal(group.archive.await("damaged")))
-        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+        .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     for (int i = 0; i < 110; i++) done("retain/" + i, new Work.Retain());
     group.archive.dieAndStart();
 
-    assertThatThrownBy(() -> group.archive.watch("damaged")).isInstanceOf(RefusedException.class);
+    assertThatThrownBy(() -> group.archive.watch("damaged")).isInstanceOf(BackstayException.class);
     assertThat(group.archive.watch("intact").state()).isEqualTo(OperationReport.State.DONE);
-    Reply volumes = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    assertThat(((Reply.Volumes) volumes).find("vol0").orElseThrow().troubles())
+    Reply volumes = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    assertThat(((Reply.Volumes) volumes).find("vol0").orElseThrow().problems())
         .extracting(ReportedProblem::kind)
         .containsExactly(ReportedProblem.Kind.DAMAGED);
   }
@@ -209,8 +210,9 @@ class RetainTest {
     set("long", LAST_HUNDRED);
     keepLastTwo();
     assertThat(planned())
-        .allMatch(RemovalDecision::stays)
-        .anyMatch(fate -> fate.reasons().getFirst().startsWith("the previous policy, until "));
+        .allMatch(RemovalDecision::isRetained)
+        .anyMatch(disposition ->
+            disposition.reasons().getFirst().startsWith("the previous policy, until "));
     done("retain", new Work.Retain());
     assertThat(gids()).hasSize(5);
   }
@@ -223,7 +225,7 @@ class RetainTest {
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     assertThatThrownBy(() -> group.archive.start("others", 0, retaining("db-*,vol1", LAST_TWO)))
-        .isInstanceOf(RefusedException.class);
+        .isInstanceOf(BackstayException.class);
     done("retain", retaining("db-*,vol*", LAST_TWO));
     assertThat(gids()).containsExactly(0L, 3L, 4L);
 
@@ -242,9 +244,9 @@ class RetainTest {
     done("long", retaining("*", LAST_HUNDRED));
     group.archive.dieAndStart();
     Command plan = new Command.PlanRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
-    assertThat(group.decisions(group.archive.service.answer(TwinGroup.WORKER, plan)))
+    assertThat(group.decisions(group.archive.service.handle(TwinGroup.WORKER, plan)))
         .hasSize(5)
-        .allMatch(RemovalDecision::stays);
+        .allMatch(RemovalDecision::isRetained);
     done("short", retaining("*", LAST_TWO));
     assertThat(gids()).hasSize(5);
     keepLastTwo();
@@ -264,9 +266,9 @@ class RetainTest {
     group.addVolume(2 * MIB, 1);
     group.backUp("run/full", 2);
     assertThatThrownBy(() -> group.archive.start("retain", 0, new Work.Retain()))
-        .isInstanceOf(RefusedException.class);
+        .isInstanceOf(BackstayException.class);
     Work unsigned = new Work.SetRetention(Optional.of(LAST_TWO), Optional.empty());
     assertThatThrownBy(() -> group.archive.start("set", 0, unsigned))
-        .isInstanceOf(RefusedException.class);
+        .isInstanceOf(BackstayException.class);
   }
 }

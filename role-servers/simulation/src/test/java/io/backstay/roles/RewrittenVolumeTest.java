@@ -4,11 +4,11 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.Image;
+import io.backstay.archive.images.ImageRecord;
 import io.backstay.model.Point;
 import io.backstay.seam.BlockDevice;
-import io.backstay.space.ReservedDirectory;
-import io.backstay.volume.VolumeStore;
+import io.backstay.space.ReserveBackedDirectory;
+import io.backstay.volume.VolumeMetadataStore;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -55,14 +55,14 @@ class RewrittenVolumeTest {
     return group.points().getLast();
   }
 
-  private Image newest() throws Exception {
+  private ImageRecord newest() throws Exception {
     var store =
-        new VolumeStore<>(
-            ReservedDirectory.over(group.archive.disk.directory("/state"), 0),
+        new VolumeMetadataStore<>(
+            ReserveBackedDirectory.wrap(group.archive.disk.directory("/state"), 0),
             ArchiveVolume.class,
-            ArchiveVolume::unknown);
+            ArchiveVolume::empty);
     store.load();
-    List<Image> images = store.get("vol0").images();
+    List<ImageRecord> images = store.get("vol0").images();
     return images.getLast();
   }
 

@@ -3,8 +3,8 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ShippingSettings;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import java.util.List;
@@ -26,7 +26,7 @@ class RolledBackTest {
   void begin() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.write(20);
     source.backUp("run/full");
     copied = source.model.clone();
@@ -58,10 +58,10 @@ class RolledBackTest {
   }
 
   private void keepWhatItHas() throws Exception {
-    group.storage.service.answer(TornLog.OPERATOR, new Command.AcceptLoss("vol0"));
+    group.storage.service.handle(TornLog.OPERATOR, new Command.AcceptLoss("vol0"));
   }
 
-  private RefusalCode refusedBackup() throws Exception {
+  private ErrorCode refusedBackup() throws Exception {
     group.storage.start("run/refused", 2, group.backup());
     return TwinGroup.refusal(group.storage.await("run/refused"));
   }
@@ -70,12 +70,12 @@ class RolledBackTest {
   @Test
   void aRolledBackStorageIsNotBackedUpUntilAnOperatorAcceptsItsData() throws Exception {
     rollBack();
-    LoggedSource.await(() -> source.logFacts().putBack().isPresent());
-    assertThat(source.logFacts().protectedNow()).isFalse();
+    LoggedSource.await(() -> source.logInfo().rolledBack().isPresent());
+    assertThat(source.logInfo().protectedNow()).isFalse();
     source.write(20);
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
+    assertThat(refusedBackup()).isEqualTo(ErrorCode.SOURCE_OUTDATED);
     group.storage.dieAndStart();
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
+    assertThat(refusedBackup()).isEqualTo(ErrorCode.SOURCE_OUTDATED);
     long newest = source.newest();
     assertThat(group.points().getLast().gid()).isEqualTo(newest);
     keepWhatItHas();
@@ -92,11 +92,11 @@ class RolledBackTest {
     group.proxy.die();
     rollBack();
     source.write(20);
-    int session = source.logFacts().session();
-    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OUTDATED);
+    int session = source.logInfo().session();
+    assertThat(refusedBackup()).isEqualTo(ErrorCode.SOURCE_OUTDATED);
     keepWhatItHas();
     group.backUp("run/again", 2);
-    assertThat(source.logFacts().session()).isGreaterThan(session);
+    assertThat(source.logInfo().session()).isGreaterThan(session);
     group.proxy.start();
     source.write(20);
     source.snapshot("run/three");
@@ -110,8 +110,8 @@ class RolledBackTest {
     group.archive.die();
     rollBack();
     LoggedSource.await(() -> source.shipping().proxy().isPresent());
-    assertThat(source.logFacts().putBack()).isEmpty();
+    assertThat(source.logInfo().rolledBack()).isEmpty();
     group.archive.start();
-    LoggedSource.await(() -> source.logFacts().putBack().isPresent());
+    LoggedSource.await(() -> source.logInfo().rolledBack().isPresent());
   }
 }

@@ -4,20 +4,20 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.chain.Diff;
-import io.backstay.model.Heal;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.HealRequest;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Scrub;
+import io.backstay.model.ScrubRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.ScrubFacts;
+import io.backstay.wire.ScrubInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -43,7 +43,7 @@ class ScrubIT extends TwoArchives {
   private int runs;
 
   @Override
-  Time clock() {
+  Env clock() {
     return clock;
   }
 
@@ -55,7 +55,8 @@ class ScrubIT extends TwoArchives {
   }
 
   private WorkResult.Scrubbed scrub(TwinGroup.Server archive) throws Exception {
-    return (WorkResult.Scrubbed) done(archive, new Scrub(Scrub.Reading.POOL_AND_VOLUME), 0);
+    return (WorkResult.Scrubbed)
+        done(archive, new ScrubRequest(ScrubRequest.Scope.POOL_AND_VOLUME), 0);
   }
 
   private OperationReport run(Work work) throws Exception {
@@ -64,17 +65,17 @@ class ScrubIT extends TwoArchives {
     return group.archive.await(operation);
   }
 
-  static Reply.VolumeFacts facts(TwinGroup.Server archive) throws Exception {
-    Reply reply = archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  static Reply.VolumeInfo info(TwinGroup.Server archive) throws Exception {
+    Reply reply = archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private static Optional<ScrubFacts.Damage> damage(TwinGroup.Server archive) throws Exception {
-    return facts(archive).scrub().flatMap(ScrubFacts::damage);
+  private static Optional<ScrubInfo.Damage> damage(TwinGroup.Server archive) throws Exception {
+    return info(archive).scrub().flatMap(ScrubInfo::damage);
   }
 
   private static Optional<String> ofNewPoints(TwinGroup.Server archive) throws Exception {
-    return facts(archive).archive().orElseThrow().damage();
+    return info(archive).archive().orElseThrow().damage();
   }
 
   /** The largest diff, or its sidecar. */
@@ -87,16 +88,16 @@ class ScrubIT extends TwoArchives {
         largest = name;
     Optional<String> gids = Diff.parse(largest).map(Diff::gids);
     for (String name : diffs.list())
-      if (sidecar && DiffSidecar.gidsIn(name).equals(gids)) return VOLUME + "diffs/" + name;
+      if (sidecar && DiffSidecar.parseGids(name).equals(gids)) return VOLUME + "diffs/" + name;
     return VOLUME + "diffs/" + largest;
   }
 
   /** Lets the clock reach the next pass, and waits until that pass is complete. */
   static void awaitPass(JumpingTime time, TwinGroup.Server archive) throws Exception {
-    LoggedSource.await(() -> facts(archive).scrub().isPresent());
-    Instant before = facts(archive).scrub().orElseThrow().unreadSince();
+    LoggedSource.await(() -> info(archive).scrub().isPresent());
+    Instant before = info(archive).scrub().orElseThrow().unreadSince();
     time.jump(Duration.ofDays(8));
-    LoggedSource.await(() -> facts(archive).scrub().orElseThrow().unreadSince().isAfter(before));
+    LoggedSource.await(() -> info(archive).scrub().orElseThrow().unreadSince().isAfter(before));
   }
 
   @Test
@@ -121,7 +122,7 @@ class ScrubIT extends TwoArchives {
         assertThat(result.damage()).isEmpty();
         assertThat(TwinGroup.read(archive.disk, place.getKey())).as("%s", place).isEqualTo(intact);
       }
-      assertThat(facts(archive).troubles()).isEmpty();
+      assertThat(info(archive).problems()).isEmpty();
     }
   }
 
@@ -147,15 +148,15 @@ class ScrubIT extends TwoArchives {
 
     assertThat(damage(archive).orElseThrow().files()).hasSize(2);
     assertThat(damage(archive).orElseThrow().comparable()).isFalse();
-    assertThat(facts(archive).trouble(ReportedProblem.Kind.DAMAGED).orElseThrow().found())
+    assertThat(info(archive).findProblem(ReportedProblem.Kind.DAMAGED).orElseThrow().found())
         .contains("image-000000.raw is damaged near byte 5242880")
         .contains("to " + replicas().getLast().gid());
     assertThat(ofNewPoints(archive)).isPresent();
     assertThat(damage(group.archive)).isEmpty();
 
-    done(archive, new Heal("a0"), 0);
+    done(archive, new HealRequest("a0"), 0);
     assertThat(damage(archive)).isEmpty();
-    assertThat(facts(archive).troubles()).isEmpty();
+    assertThat(info(archive).problems()).isEmpty();
     assertThat(scrub(archive).damage()).isEmpty();
   }
 
@@ -164,8 +165,8 @@ class ScrubIT extends TwoArchives {
     group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
     group.otherArchive.disk.rot(IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).hasSize(1);
-    assertThat(TwinGroup.refusal(run(new Heal("a1")))).isEqualTo(RefusalCode.CORRUPT);
-    ScrubFacts.Damage found = damage(group.archive).orElseThrow();
+    assertThat(TwinGroup.refusal(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
+    ScrubInfo.Damage found = damage(group.archive).orElseThrow();
     assertThat(found.comparable()).isTrue();
     assertThat(ofNewPoints(group.archive)).isPresent();
 
@@ -183,7 +184,7 @@ class ScrubIT extends TwoArchives {
         .endsWith("points %d to %d".formatted(old.getFirst().gid(), old.getLast().gid()));
     assertThat(damage(group.archive).orElseThrow().found()).isEqualTo(found.found());
     assertThat(ofNewPoints(group.archive)).isEmpty();
-    assertThat(scrub(group.archive).invitesHeal()).isFalse();
+    assertThat(scrub(group.archive).healRecommended()).isFalse();
 
     group.archive.disk.rot(IMAGE, 11 * MIB, 1);
     scrub(group.archive);
@@ -196,7 +197,7 @@ class ScrubIT extends TwoArchives {
     group.archive.disk.rot(sidecar, 20, 1);
     group.archive.disk.rot(sidecar, TwinGroup.read(group.archive.disk, sidecar).length - 9, 1);
     assertThat(scrub(group.archive).damage()).singleElement().asString().contains("is unusable");
-    assertThat(facts(group.archive).trouble(ReportedProblem.Kind.DIFFS_MISSING)).isPresent();
+    assertThat(info(group.archive).findProblem(ReportedProblem.Kind.DIFFS_MISSING)).isPresent();
     done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(damage(group.archive)).isEmpty();
   }
@@ -207,7 +208,7 @@ class ScrubIT extends TwoArchives {
     assertThat(scrub(group.archive).damage()).hasSize(1);
     group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).isEmpty();
-    assertThat(facts(group.archive).troubles()).isEmpty();
+    assertThat(info(group.archive).problems()).isEmpty();
   }
 
   /** The scrub is held between two reads, so these operations would hang if it blocked them. */
@@ -215,7 +216,7 @@ class ScrubIT extends TwoArchives {
   void aMergeAndAnApplyDuringAScrubRaiseNoAlarm() throws Exception {
     long shared = replicas().getLast().gid();
     group.otherArchive.die();
-    done(group.archive, new Scrub(Scrub.Reading.VOLUME), 0);
+    done(group.archive, new ScrubRequest(ScrubRequest.Scope.VOLUME), 0);
     snapshots(3);
     Semaphore held = new Semaphore(0);
     Semaphore released = new Semaphore(0);
@@ -227,7 +228,7 @@ class ScrubIT extends TwoArchives {
           held.release();
           released.acquireUninterruptibly();
         };
-    Instant before = facts(group.archive).scrub().orElseThrow().unreadSince();
+    Instant before = info(group.archive).scrub().orElseThrow().unreadSince();
     time.jump(Duration.ofDays(8));
     held.acquire();
 
@@ -239,8 +240,8 @@ class ScrubIT extends TwoArchives {
     released.release();
 
     LoggedSource.await(
-        () -> facts(group.archive).scrub().orElseThrow().unreadSince().isAfter(before));
-    assertThat(facts(group.archive).troubles()).isEmpty();
+        () -> info(group.archive).scrub().orElseThrow().unreadSince().isAfter(before));
+    assertThat(info(group.archive).problems()).isEmpty();
     assertThat(damage(group.archive)).isEmpty();
     source.assertRestored(source.newest());
   }

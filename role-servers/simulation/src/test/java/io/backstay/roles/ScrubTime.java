@@ -1,23 +1,23 @@
 package io.backstay.roles;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
 import io.backstay.twin.OtherGate;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Lets the scrub's thread look often and never wait, and lets a test act between its reads. */
-final class ScrubTime extends OtherTime {
-  private static final Duration LOOK = Duration.ofMillis(40);
+final class ScrubTime extends ForwardingEnv {
+  private static final Duration POLL = Duration.ofMillis(40);
 
   private final AtomicLong paused = new AtomicLong();
 
   /** Runs in the scrub's thread whenever that thread slows itself down. */
   volatile Runnable whenPausing = () -> {};
 
-  ScrubTime(Time time) {
-    super(time);
+  ScrubTime(Env env) {
+    super(env);
   }
 
   /** For how long the scrub would have paused. */
@@ -30,8 +30,8 @@ final class ScrubTime extends OtherTime {
   }
 
   @Override
-  public long nanos() {
-    return isScrub() ? paused.get() : time.nanos();
+  public long nanoTime() {
+    return isScrub() ? paused.get() : delegate.nanoTime();
   }
 
   @Override
@@ -39,11 +39,11 @@ final class ScrubTime extends OtherTime {
     if (isScrub()) {
       paused.addAndGet(duration.toNanos());
       whenPausing.run();
-    } else time.sleep(duration);
+    } else delegate.sleep(duration);
   }
 
   @Override
-  public Gate gate() {
-    return new OtherGate(time.gate(), atMost -> isScrub() ? LOOK : atMost);
+  public WakeSignal newSignal() {
+    return new OtherGate(delegate.newSignal(), atMost -> isScrub() ? POLL : atMost);
   }
 }

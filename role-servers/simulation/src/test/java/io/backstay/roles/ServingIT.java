@@ -3,15 +3,15 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -40,10 +40,11 @@ class ServingIT {
   @BeforeEach
   void add() throws Exception {
     group.start();
-    Reply.OwnPlace own =
-        (Reply.OwnPlace) group.storage.service.answer(OPERATOR, new Command.FindOwnPlace("vol0"));
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    Reply.DefaultPaths own =
+        (Reply.DefaultPaths)
+            group.storage.service.handle(OPERATOR, new Command.FindDefaultPaths("vol0"));
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -54,45 +55,49 @@ class ServingIT {
             .primary("a0")
             .log(
                 Optional.of(
-                    new LogPlan(
-                        own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK, LogPlan.CUT_SECONDS)))
+                    new WriteLogConfig(
+                        own.log(),
+                        16L << 20,
+                        1 << 20,
+                        LogFullPolicy.BLOCK,
+                        WriteLogConfig.CUT_SECONDS)))
             .build();
     group.storage.start("add/s0", 1, TwinGroup.add(record));
     assertThat(group.storage.await("add/s0").state()).isEqualTo(OperationReport.State.DONE);
   }
 
   private Reply ask(Peer peer, Command command) throws Exception {
-    return group.storage.service.answer(peer, command);
+    return group.storage.service.handle(peer, command);
   }
 
-  private Reply.VolumeFacts volume() throws Exception {
+  private Reply.VolumeInfo volume() throws Exception {
     return one(ask(OPERATOR, new Command.ListVolumes()));
   }
 
-  private static Reply.VolumeFacts one(Reply reply) {
+  private static Reply.VolumeInfo one(Reply reply) {
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private RefusalCode refusal(Peer peer, Command command) {
-    RefusedException[] found = new RefusedException[1];
+  private ErrorCode refusal(Peer peer, Command command) {
+    BackstayException[] found = new BackstayException[1];
     assertThatThrownBy(() -> ask(peer, command))
-        .isInstanceOfSatisfying(RefusedException.class, refused -> found[0] = refused);
-    return found[0].refusal().code();
+        .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
+    return found[0].error().code();
   }
 
   @Test
   void aStoppedVolumeStaysStoppedUntilItIsStarted() throws Exception {
     assertThat(volume().state()).isEqualTo("SYNC_READY");
     String uri = volume().log().orElseThrow().nbdUri();
-    Reply.VolumeFacts stopped = one(ask(OPERATOR, new Command.StopVolume("vol0")));
+    Reply.VolumeInfo stopped = one(ask(OPERATOR, new Command.StopVolume("vol0")));
     assertThat(stopped.state()).isEqualTo("STOPPED");
     assertThat(stopped.log()).isEmpty();
     assertThat(one(ask(OPERATOR, new Command.StopVolume("vol0")))).isEqualTo(stopped);
     assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.empty())))
-        .isEqualTo(RefusalCode.WRONG_STATE);
+        .isEqualTo(ErrorCode.WRONG_STATE);
     group.storage.dieAndStart();
     assertThat(volume().state()).isEqualTo("STOPPED");
-    Reply.VolumeFacts started = one(ask(OPERATOR, new Command.StartVolume("vol0")));
+    Reply.VolumeInfo started = one(ask(OPERATOR, new Command.StartVolume("vol0")));
     assertThat(started.state()).isEqualTo("SYNC_READY");
     assertThat(started.log().orElseThrow().nbdUri()).isEqualTo(uri);
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0")))).isEqualTo(started);
@@ -126,11 +131,11 @@ class ServingIT {
         slowDisk.acquireUninterruptibly();
     });
     group.storage.startWithoutWaiting();
-    assertThat(volume().trouble(ReportedProblem.Kind.OPENING)).isPresent();
+    assertThat(volume().findProblem(ReportedProblem.Kind.OPENING)).isPresent();
 
     slowDisk.release(1000);
     while (volume().log().isEmpty()) TwinGroup.pause();
-    assertThat(volume().troubles()).isEmpty();
+    assertThat(volume().problems()).isEmpty();
   }
 
   @Test
@@ -141,14 +146,14 @@ class ServingIT {
     assertThat(group.storage.await("clear/s0").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(volume().state()).isEqualTo("CLEAR");
     assertThat(refusal(OPERATOR, new Command.StartVolume("vol0")))
-        .isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+        .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 
   /** Rule M2. */
   @Test
   void snapshotsAreRefusedInALocalSession() throws Exception {
     assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.of("x"))))
-        .isEqualTo(RefusalCode.NOT_PROTECTED);
+        .isEqualTo(ErrorCode.NOT_PROTECTED);
   }
 
   /** Rule M2: a repeated command does not reset the log again. */
@@ -156,7 +161,7 @@ class ServingIT {
   void aResetStartsTheNextSessionOnce() throws Exception {
     Command reset = new Command.ResetVolume("vol0", 0);
     for (int i = 0; i < 2; i++) {
-      Reply.LogFacts log = one(ask(OPERATOR, reset)).log().orElseThrow();
+      Reply.LogInfo log = one(ask(OPERATOR, reset)).log().orElseThrow();
       assertThat(log.session()).isEqualTo(1);
       assertThat(log.protectedNow()).isFalse();
     }
@@ -171,10 +176,10 @@ class ServingIT {
     assertThat(tail.find()).isTrue();
     group.storage.disk.sharedMemories().delete(tail.group(1));
     group.storage.dieAndStart();
-    assertThat(volume().trouble(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
+    assertThat(volume().findProblem(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0"))).log()).isEmpty();
     assertThat(one(ask(OPERATOR, new Command.AcceptLoss("vol0"))).log()).isPresent();
-    assertThat(volume().troubles()).isEmpty();
+    assertThat(volume().problems()).isEmpty();
   }
 
   /** Rule K5: a worker may not send commands that make clients wait or discard data. */
@@ -186,16 +191,16 @@ class ServingIT {
             new Command.StartVolume("vol0"),
             new Command.ResetVolume("vol0", 0),
             new Command.AcceptLoss("vol0")))
-      assertThat(refusal(TwinGroup.WORKER, command)).isEqualTo(RefusalCode.NOT_AUTHORISED);
+      assertThat(refusal(TwinGroup.WORKER, command)).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(volume().log().orElseThrow().session()).isZero();
   }
 
   @Test
   void theLogsOfServedVolumesAreMeasured() throws Exception {
-    Reply.LogFacts log = volume().log().orElseThrow();
+    Reply.LogInfo log = volume().log().orElseThrow();
     assertThat(log.capacityBytes()).isGreaterThan(14L << 20);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
-    group.storage.service.measure(registry);
+    group.storage.service.registerMetrics(registry);
     while (registry.find("backstay.log.capacity").gauge() == null) Thread.onSpinWait();
     assertThat(registry.get("backstay.log.capacity").tag("volume", "vol0").gauge().value())
         .isEqualTo(log.capacityBytes());

@@ -4,17 +4,17 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.seam.Time;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.util.List;
@@ -35,8 +35,8 @@ class SettingsIT {
   private TwinGroup group;
   private LoggedSource source;
 
-  private void begin(Time time, Shipping shipping) throws Exception {
-    group = new TwinGroup(time);
+  private void begin(Env env, ShippingSettings shipping) throws Exception {
+    group = new TwinGroup(env);
     source = new LoggedSource(group, BYTES);
     group.start();
     group.proxy.start();
@@ -50,25 +50,26 @@ class SettingsIT {
     group.die();
   }
 
-  private static Shipping by(ReleaseOn who, Compression compression, long log, long diffs) {
-    return new Shipping(List.of("p0"), who, compression, log, diffs);
+  private static ShippingSettings by(
+      LogReleasePolicy who, Compression compression, long log, long diffs) {
+    return new ShippingSettings(List.of("p0"), who, compression, log, diffs);
   }
 
-  private static Shipping compressed(Compression compression) {
-    return by(ReleaseOn.PROXY, compression, 0, 0);
+  private static ShippingSettings compressed(Compression compression) {
+    return by(LogReleasePolicy.PROXY, compression, 0, 0);
   }
 
-  private static Shipping atMost(long log, long diffs) {
-    return by(ReleaseOn.PROXY, Compression.NONE, log, diffs);
+  private static ShippingSettings atMost(long log, long diffs) {
+    return by(LogReleasePolicy.PROXY, Compression.NONE, log, diffs);
   }
 
-  private static Reply.VolumeFacts facts(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private static Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
   private long waitingBytes() throws Exception {
-    return facts(group.proxy).spool().orElseThrow().bytes();
+    return info(group.proxy).spool().orElseThrow().bytes();
   }
 
   private void snapshotAtTheProxy(String operation) throws Exception {
@@ -89,40 +90,42 @@ class SettingsIT {
     snapshotAtTheProxy("run/small");
     assertThat(waitingBytes()).isLessThan(MIB);
     source.set(2, compressed(Compression.NONE));
-    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2);
+    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2);
     source.put(4 * MIB, "the same again  ".repeat(4 * MIB / 16).getBytes());
     snapshotAtTheProxy("run/large");
     assertThat(waitingBytes()).isGreaterThan(4 * MIB);
     group.archive.start();
     assertRestorable();
-    assertThat(facts(group.archive).recordVersion()).isEqualTo(2);
+    assertThat(info(group.archive).recordVersion()).isEqualTo(2);
     group.storage.dieAndStart();
     source.write(20);
     source.snapshot("run/restarted");
     assertRestorable();
-    assertThat(facts(group.storage).recordVersion()).isEqualTo(2);
+    assertThat(info(group.storage).recordVersion()).isEqualTo(2);
   }
 
   /** Rule X2: by then, the archive knows that the record does not name this proxy any more. */
   @Test
   void aRemovedProxyStillDeliversItsDiffs() throws Exception {
-    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
     group.archive.die();
     source.write(20);
     snapshotAtTheProxy("run/by-p0");
     long byFormer = source.newest();
     group.proxy.die();
     source.set(
-        2, new Shipping(List.of("p1"), ReleaseOn.PROXY, Compression.DEFAULT, 0, 0L, List.of("p0")));
+        2,
+        new ShippingSettings(
+            List.of("p1"), LogReleasePolicy.PROXY, Compression.DEFAULT, 0, 0L, List.of("p0")));
     LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p1")));
     source.write(20);
     snapshotAtTheProxy("run/by-p1");
     group.archive.start();
-    LoggedSource.await(() -> facts(group.archive).recordVersion() == 2);
+    LoggedSource.await(() -> info(group.archive).recordVersion() == 2);
     group.proxy.start();
     assertRestorable();
     source.assertRestored(byFormer);
-    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2 && waitingBytes() == 0);
+    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2 && waitingBytes() == 0);
   }
 
   /**
@@ -131,7 +134,7 @@ class SettingsIT {
    */
   @Test
   void aLogSwitchedToWaitForArchivesContinuesAfterTheReleasedPart() throws Exception {
-    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
     source.write(20);
     source.snapshot("run/archived");
     assertRestorable();
@@ -140,8 +143,8 @@ class SettingsIT {
       source.write(20);
       snapshotAtTheProxy(operation);
     }
-    source.set(2, by(ReleaseOn.ARCHIVE, Compression.NONE, 0, 0));
-    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2);
+    source.set(2, by(LogReleasePolicy.ARCHIVE, Compression.NONE, 0, 0));
+    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2);
     source.write(20);
     snapshotAtTheProxy("run/under-the-new-record");
     group.archive.start();
@@ -151,7 +154,7 @@ class SettingsIT {
 
   @Test
   void aNewLogRateLimitAppliesImmediately() throws Exception {
-    begin(Time.system(), atMost(CRAWL, 0));
+    begin(Env.system(), atMost(CRAWL, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
     LoggedSource.await(() -> source.shipping().proxy().isPresent());
@@ -164,18 +167,18 @@ class SettingsIT {
   /** Rule P16: otherwise, history would be lost because of a limit. */
   @Test
   void noRateLimitAppliesToAHalfFullLog() throws Exception {
-    begin(Time.system(), atMost(CRAWL, 0));
-    long half = source.logFacts().capacityBytes() / 2;
-    while (source.logFacts().usedBytes() <= half) source.putRandom(0, 4 * MIB);
+    begin(Env.system(), atMost(CRAWL, 0));
+    long half = source.logInfo().capacityBytes() / 2;
+    while (source.logInfo().usedBytes() <= half) source.putRandom(0, 4 * MIB);
     source.snapshot("run/half");
-    LoggedSource.await(() -> source.logFacts().usedBytes() < half);
+    LoggedSource.await(() -> source.logInfo().usedBytes() < half);
     source.set(2, atMost(0, 0));
     assertRestorable();
   }
 
   @Test
   void aNewDiffRateLimitAppliesImmediately() throws Exception {
-    begin(Time.system(), atMost(0, CRAWL));
+    begin(Env.system(), atMost(0, CRAWL));
     source.putRandom(0, 4 * MIB);
     snapshotAtTheProxy("run/slow");
     assertThat(waitingBytes()).isGreaterThan(4 * MIB);
@@ -186,7 +189,7 @@ class SettingsIT {
   /** Rule P16. */
   @Test
   void noRateLimitAppliesToDiffsThatFillTheDisk() throws Exception {
-    begin(Time.system(), atMost(0, CRAWL));
+    begin(Env.system(), atMost(0, CRAWL));
     source.putRandom(0, 4 * MIB);
     snapshotAtTheProxy("run/slow");
     assertThat(waitingBytes()).isGreaterThan(4 * MIB);
@@ -197,34 +200,34 @@ class SettingsIT {
   /** Rule X1: there are no writes, so no later cut would release it. */
   @Test
   void aLogStoredAtAProxyIsReleasedAsSoonAsTheSettingAllows() throws Exception {
-    begin(FasterTime.by(FASTER), by(ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0));
+    begin(FasterTime.by(FASTER), by(LogReleasePolicy.ARCHIVE, Compression.DEFAULT, 0, 0));
     group.archive.die();
     source.fill();
     snapshotAtTheProxy("run/waits");
-    assertThat(source.logFacts().usedBytes()).isGreaterThan(BYTES);
+    assertThat(source.logInfo().usedBytes()).isGreaterThan(BYTES);
     source.set(2, compressed(Compression.DEFAULT));
-    LoggedSource.await(() -> source.logFacts().usedBytes() < MIB);
+    LoggedSource.await(() -> source.logInfo().usedBytes() < MIB);
   }
 
   @Test
   void aRecordForAnotherVolumeOrLocationIsRefused() throws Exception {
     begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
-    ProtectionRecord other =
-        ProtectionRecord.builder()
+    VolumeRecord other =
+        VolumeRecord.builder()
             .version(2)
             .volume("vol0")
-            .kind(source.record(2, BYTES, Shipping.NONE).kind())
+            .kind(source.record(2, BYTES, ShippingSettings.NONE).kind())
             .sizeBytes(BYTES)
             .device("/dev/other")
             .storage("s0")
             .archives(List.of("a0"))
             .primary("a0")
-            .log(source.record(2, BYTES, Shipping.NONE).log())
+            .log(source.record(2, BYTES, ShippingSettings.NONE).log())
             .build();
     assertThatThrownBy(() -> group.storage.start("set/other", 9, TwinGroup.set(other)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            refused -> assertThat(refused.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
+            BackstayException.class,
+            refused -> assertThat(refused.error().code()).isEqualTo(ErrorCode.NOT_FOUND));
   }
 
   /** A resize after a settings change that one server missed. */
@@ -232,7 +235,7 @@ class SettingsIT {
   void aResizeAlsoAppliesTheSettings() throws Exception {
     begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
     source.resize(2 * BYTES, 3, compressed(Compression.NONE));
-    assertThat(facts(group.storage).recordVersion()).isEqualTo(3);
+    assertThat(info(group.storage).recordVersion()).isEqualTo(3);
     source.putRandom(2 * BYTES - MIB, MIB);
     source.snapshot("run/larger");
     assertRestorable();
@@ -241,8 +244,9 @@ class SettingsIT {
   /** The interval was one day. The resize sets it to one second, which takes effect immediately. */
   @Test
   void aResizeAlsoAppliesTheCutInterval() throws Exception {
-    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
-    group.storage.start("set/2", 4, TwinGroup.set(cutEvery(LogPlan.CUT_SECONDS_MAX, 2, BYTES)));
+    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    group.storage.start(
+        "set/2", 4, TwinGroup.set(cutEvery(WriteLogConfig.CUT_SECONDS_MAX, 2, BYTES)));
     assertThat(group.storage.await("set/2").state()).isEqualTo(OperationReport.State.DONE);
     Work resize = TwinGroup.resize(cutEvery(1, 3, 2 * BYTES));
     for (TwinGroup.Server server : List.of(group.archive, group.storage)) {
@@ -259,14 +263,14 @@ class SettingsIT {
   }
 
   private long newestCut() throws Exception {
-    return source.logFacts().newestCut().map(Cut::gid).orElse(-1L);
+    return source.logInfo().newestCut().map(Cut::gid).orElse(-1L);
   }
 
-  private ProtectionRecord cutEvery(int seconds, long version, long bytes) throws Exception {
-    ProtectionRecord record = source.record(version, bytes, Shipping.by(List.of("p0")));
-    LogPlan log = record.log().orElseThrow();
+  private VolumeRecord cutEvery(int seconds, long version, long bytes) throws Exception {
+    VolumeRecord record = source.record(version, bytes, ShippingSettings.defaults(List.of("p0")));
+    WriteLogConfig log = record.log().orElseThrow();
     return record
-        .withSettings(log.with(log.onFull(), seconds), record.shipping().orElseThrow())
+        .withSettings(log.withOptions(log.onFull(), seconds), record.shipping().orElseThrow())
         .withVersion(version);
   }
 }

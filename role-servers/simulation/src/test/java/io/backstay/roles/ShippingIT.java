@@ -4,11 +4,11 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Compression;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
-import io.backstay.seam.Time;
+import io.backstay.model.ShippingSettings;
+import io.backstay.seam.Env;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -31,13 +31,13 @@ import org.junit.jupiter.api.Timeout;
 class ShippingIT {
   private static final int BYTES = 8 * MIB;
   private static final int FASTER = 20;
-  private static final Shipping IN_ORDER = Shipping.by(List.of("p0", "p1"));
+  private static final ShippingSettings IN_ORDER = ShippingSettings.defaults(List.of("p0", "p1"));
 
   private TwinGroup group;
   private LoggedSource source;
 
-  private void begin(Time time, Shipping shipping) throws Exception {
-    group = new TwinGroup(time);
+  private void begin(Env env, ShippingSettings shipping) throws Exception {
+    group = new TwinGroup(env);
     source = new LoggedSource(group, BYTES);
     group.start();
     group.proxy.start();
@@ -52,8 +52,8 @@ class ShippingIT {
     group.die();
   }
 
-  private Reply.Delivery delivery() throws Exception {
-    Reply reply = group.proxy.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private Reply.DeliveryInfo delivery() throws Exception {
+    Reply reply = group.proxy.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
@@ -93,7 +93,8 @@ class ShippingIT {
   void theLogAvoidsAProxyThatIsCutOffFromTheArchive() throws Exception {
     begin(
         FasterTime.by(FASTER),
-        new Shipping(List.of("p0", "p1"), ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0L));
+        new ShippingSettings(
+            List.of("p0", "p1"), LogReleasePolicy.ARCHIVE, Compression.DEFAULT, 0, 0L));
     LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     group.proxy.blocked = Set.of("a0");
     group.archive.dieAndStart(); // This ends the connection that the proxy already has.
@@ -109,18 +110,18 @@ class ShippingIT {
     assertRestorable();
   }
 
-  private Shipping releasedBy(ReleaseOn who) {
-    return new Shipping(List.of("p0"), who, Compression.DEFAULT, 0, 0L);
+  private ShippingSettings releasedBy(LogReleasePolicy who) {
+    return new ShippingSettings(List.of("p0"), who, Compression.DEFAULT, 0, 0L);
   }
 
   private boolean isReleased() throws Exception {
-    return source.logFacts().usedBytes() < MIB;
+    return source.logInfo().usedBytes() < MIB;
   }
 
   /** Rule X1: by default, the log is no longer needed once a proxy has it. */
   @Test
   void aLogIsReleasedWhenTheProxyHasIt() throws Exception {
-    begin(FasterTime.by(FASTER), releasedBy(ReleaseOn.PROXY));
+    begin(FasterTime.by(FASTER), releasedBy(LogReleasePolicy.PROXY));
     group.archive.die();
     source.fill();
     LoggedSource.await(this::isReleased);
@@ -134,7 +135,7 @@ class ShippingIT {
   /** Rule X1: with this setting, no data is lost with a proxy's disk. */
   @Test
   void aLogIsKeptUntilTheArchiveHasItIfSoConfigured() throws Exception {
-    begin(FasterTime.by(FASTER), releasedBy(ReleaseOn.ARCHIVE));
+    begin(FasterTime.by(FASTER), releasedBy(LogReleasePolicy.ARCHIVE));
     group.archive.die();
     source.fill();
     source.snapshot("run/before");
@@ -157,13 +158,13 @@ class ShippingIT {
     source.write(20);
     source.snapshot("run/waits");
     LoggedSource.await(() -> delivery().failingSince().isPresent());
-    assertThat(delivery().trouble()).isPresent();
+    assertThat(delivery().error()).isPresent();
     assertThat(delivery().diffs()).isPositive();
     assertThat(delivery().oldest()).isPresent();
     group.archive.start();
     assertRestorable();
     LoggedSource.await(() -> delivery().failingSince().isEmpty());
-    assertThat(delivery().trouble()).isEmpty();
+    assertThat(delivery().error()).isEmpty();
     assertThat(delivery().oldest()).isEmpty();
   }
 
@@ -172,19 +173,21 @@ class ShippingIT {
   /** In this test, the retry delay never expires after two refusals. */
   @Test
   void aKickSendsPendingDataImmediately() throws Exception {
-    begin(FasterTime.patient(FASTER, Duration.ofSeconds(1)), Shipping.by(List.of("p0")));
+    begin(
+        FasterTime.patient(FASTER, Duration.ofSeconds(1)),
+        ShippingSettings.defaults(List.of("p0")));
     group.archive.die();
     source.write(20);
     source.snapshot("run/archive-unreachable");
     LoggedSource.await(() -> delivery().failingSince().isPresent());
     group.archive.start();
-    while (!has(source.newest())) group.proxy.service.answer(OPERATOR, new Command.Kick("vol0"));
+    while (!has(source.newest())) group.proxy.service.handle(OPERATOR, new Command.Kick("vol0"));
     group.proxy.die();
     source.write(20);
     source.snapshot("run/proxy-unreachable");
     LoggedSource.await(() -> source.shipping().failingSince().isPresent());
     group.proxy.start();
-    while (!has(source.newest())) group.storage.service.answer(OPERATOR, new Command.Kick("vol0"));
+    while (!has(source.newest())) group.storage.service.handle(OPERATOR, new Command.Kick("vol0"));
     source.assertRestored(source.newest());
   }
 
@@ -192,14 +195,15 @@ class ShippingIT {
     return group.points().stream().anyMatch(point -> point.gid() == gid);
   }
 
-  private static Shipping atMost(long log, long diffs) {
-    return new Shipping(List.of("p0"), ReleaseOn.PROXY, Compression.NONE, log, diffs);
+  private static ShippingSettings atMost(long log, long diffs) {
+    return new ShippingSettings(
+        List.of("p0"), LogReleasePolicy.PROXY, Compression.NONE, log, diffs);
   }
 
   /** The log is sent soon. The diffs would take minutes, so the archive does not have them yet. */
   @Test
   void diffsGoToTheArchiveAtTheAllowedRate() throws Exception {
-    begin(Time.system(), atMost(0, 64 << 10));
+    begin(Env.system(), atMost(0, 64 << 10));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
     LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
@@ -210,7 +214,7 @@ class ShippingIT {
 
   @Test
   void theLogGoesToTheProxyAtTheAllowedRate() throws Exception {
-    begin(Time.system(), atMost(64 << 10, 0));
+    begin(Env.system(), atMost(64 << 10, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
     LoggedSource.await(() -> source.shipping().proxy().isPresent());
@@ -221,7 +225,7 @@ class ShippingIT {
   /** Simulates running out of memory: the storage must not wait for a thread that has died. */
   @Test
   void aProxyThatFailsUnexpectedlyIsSkippedAndRetriedLater() throws Exception {
-    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
     AtomicBoolean failed = new AtomicBoolean();
     group.proxy.disk.beforeEachOperation(operation -> {
       if (operation.contains("/spool/") && failed.compareAndSet(false, true))
@@ -236,25 +240,25 @@ class ShippingIT {
   /** The volume is served again without a command as soon as there is space. */
   @Test
   void aVolumeThatRanOutOfSpaceIsServedAgainWhenSpaceIsFreed() throws Exception {
-    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     group.storage.disk.beforeEachOperation(operation -> {
       if (operation.contains(LoggedVolume.STATE_FILE)) group.storage.disk.capacity(0);
     });
     group.storage.start("run/again", 3, group.backup());
-    LoggedSource.await(() -> volume().trouble(ReportedProblem.Kind.NOT_SERVED).isPresent());
+    LoggedSource.await(() -> volume().findProblem(ReportedProblem.Kind.NOT_SERVED).isPresent());
     group.storage.disk.beforeEachOperation(_ -> {});
     group.storage.disk.capacity(Long.MAX_VALUE);
     assertThat(group.storage.await("run/again").state()).isEqualTo(OperationReport.State.DONE);
-    assertThat(volume().troubles()).isEmpty();
+    assertThat(volume().problems()).isEmpty();
     source.write(20);
     source.snapshot("run/snapshot");
     assertRestorable();
   }
 
-  private Reply.VolumeFacts volume() throws Exception {
-    Reply reply = group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private Reply.VolumeInfo volume() throws Exception {
+    Reply reply = group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 }

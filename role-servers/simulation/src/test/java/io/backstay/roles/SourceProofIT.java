@@ -3,11 +3,11 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Shipping;
-import io.backstay.model.VerifySource;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
@@ -15,7 +15,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.transfer.RangeHash;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
-import io.backstay.wire.HashSource;
+import io.backstay.wire.ComputeSourceHashes;
 import io.backstay.wire.Reply;
 import io.backstay.wire.SourceHashes;
 import java.nio.ByteBuffer;
@@ -41,7 +41,7 @@ class SourceProofIT {
   private void beginLogged() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/backup");
   }
@@ -53,7 +53,7 @@ class SourceProofIT {
 
   private OperationReport compare() throws Exception {
     String operation = "compare%d/a0".formatted(++runs);
-    group.archive.start(operation, 0, new VerifySource(0));
+    group.archive.start(operation, 0, new VerifySourceRequest(0));
     return group.archive.await(operation);
   }
 
@@ -64,7 +64,7 @@ class SourceProofIT {
   }
 
   private Optional<java.time.Instant> proven() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().proven();
   }
 
@@ -109,7 +109,7 @@ class SourceProofIT {
       source.awaitPoint(gid);
       ByteBuffer restored = ByteBuffer.wrap(group.restored("r" + gid, gid, "/restore/" + gid));
       assertThat(one.ranges())
-          .extracting(SourceHashes.Hashed::hash)
+          .extracting(SourceHashes.HashedRange::hash)
           .containsExactly(
               RangeHash.of(restored.slice(0, MIB)),
               RangeHash.of(restored.slice(5 * MIB, MIB)),
@@ -118,8 +118,8 @@ class SourceProofIT {
   }
 
   private SourceHashes ask(List<Long> ranges, Optional<String> moment) throws Exception {
-    HashSource wanted = new HashSource("vol0", ranges, moment);
-    return (SourceHashes) group.storage.service.answer(group.archive.self, wanted);
+    ComputeSourceHashes wanted = new ComputeSourceHashes("vol0", ranges, moment);
+    return (SourceHashes) group.storage.service.handle(group.archive.self, wanted);
   }
 
   @Test
@@ -128,13 +128,13 @@ class SourceProofIT {
     SourceHashes begin = ask(List.of(), Optional.empty());
     source.putRandom(3 * MIB - 512, 1024);
     assertThat(ask(List.of(1L, 2L, 3L, 4L), Optional.of(begin.moment())).ranges())
-        .extracting(SourceHashes.Hashed::written)
+        .extracting(SourceHashes.HashedRange::written)
         .containsExactly(false, true, true, false);
     // The writes since a moment are unknown if another comparison has ended that moment, or if it
     // belongs to another process.
     ask(List.of(), Optional.empty());
     assertThat(ask(List.of(1L), Optional.of(begin.moment())).ranges())
-        .extracting(SourceHashes.Hashed::written)
+        .extracting(SourceHashes.HashedRange::written)
         .containsExactly(true);
   }
 
@@ -147,18 +147,18 @@ class SourceProofIT {
     write(group.storage.disk, data, 5 * MIB + 8192, other);
     System.arraycopy(other, 0, source.model, 5 * MIB + 8192, other.length);
     group.storage.start();
-    Refusal refusal = compare().refusal().orElseThrow();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.VERIFICATION_FAILED);
-    assertThat(refusal.found())
+    ErrorInfo error = compare().error().orElseThrow();
+    assertThat(error.code()).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(error.found())
         .isEqualTo(
             "8192 bytes differ (counted in 4096-byte blocks), starting at byte 5251072, 5255168");
-    assertThat(refusal.next()).isEqualTo("backstay backup hash vol0");
+    assertThat(error.next()).isEqualTo("backstay backup hash vol0");
     assertThat(proven()).isEmpty();
     source.write(10);
     assertThat(hashBackup().state()).isEqualTo(OperationReport.State.DONE);
     source.write(10);
     assertThat(result().proven()).isTrue();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_INTACT);
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   /** A proxy lost changes that no archive had, and the storage had released their log. */
@@ -171,20 +171,20 @@ class SourceProofIT {
     group.archive.die();
     source.write(20);
     source.snapshot("run/lost");
-    while (letGoGid() < source.newest()) TwinGroup.pause();
+    while (releasedGid() < source.newest()) TwinGroup.pause();
     group.proxy.die();
     group.proxy.disk = before;
     group.archive.start();
     group.proxy.start();
-    Refusal refusal = compare().refusal().orElseThrow();
-    assertThat(refusal.code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
-    assertThat(refusal.next()).isEqualTo("backstay backup hash vol0");
+    ErrorInfo error = compare().error().orElseThrow();
+    assertThat(error.code()).isEqualTo(ErrorCode.NEVER_RESTORABLE);
+    assertThat(error.next()).isEqualTo("backstay backup hash vol0");
     assertThat(hashBackup().state()).isEqualTo(OperationReport.State.DONE);
     assertThat(result().proven()).isTrue();
   }
 
-  private long letGoGid() throws Exception {
-    return source.logFacts().shipping().flatMap(Reply.ShippingFacts::letGoGid).orElse(0L);
+  private long releasedGid() throws Exception {
+    return source.logInfo().shipping().flatMap(Reply.ShippingInfo::releasedGid).orElse(0L);
   }
 
   private OperationReport hashBackup() throws Exception {
@@ -196,7 +196,7 @@ class SourceProofIT {
   private static void write(MemoryDisk disk, String path, int offset, byte[] bytes)
       throws Exception {
     try (BlockDevice device = disk.devices().openWritable(path)) {
-      device.write(offset, BufferPool.aligned(bytes.length).put(bytes).flip());
+      device.write(offset, BufferPool.allocateAligned(bytes.length).put(bytes).flip());
       device.flush();
     }
   }
@@ -248,6 +248,6 @@ class SourceProofIT {
     group.archive.die();
     group.archive.disk = first;
     group.archive.start();
-    assertThat(TwinGroup.refusal(compare())).isEqualTo(RefusalCode.VERIFICATION_FAILED);
+    assertThat(TwinGroup.refusal(compare())).isEqualTo(ErrorCode.VERIFICATION_FAILED);
   }
 }

@@ -3,18 +3,18 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RestoreInPlace;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
@@ -44,10 +44,10 @@ class SourceRestoreIT extends TornLog {
   }
 
   /** For a storage that has lost its metadata. */
-  private Optional<Signed> signed = Optional.empty();
+  private Optional<SignedContent> signed = Optional.empty();
 
   private Work work(Optional<Long> gid, String nonce) {
-    return new RestoreInPlace(
+    return new RestoreInPlaceRequest(
         gid,
         "a0",
         group.archive.address,
@@ -77,17 +77,17 @@ class SourceRestoreIT extends TornLog {
 
   /** The data that its clients read. */
   private byte[] volume() throws Exception {
-    ByteBuffer buffer = BufferPool.aligned(BYTES);
+    ByteBuffer buffer = BufferPool.allocateAligned(BYTES);
     var answered = new CompletableFuture<Integer>();
     int now = source.export().read(0, buffer, answered::complete);
-    assertThat(now == Export.LATER ? answered.get() : now).isZero();
+    assertThat(now == Export.DEFERRED ? answered.get() : now).isZero();
     byte[] content = new byte[BYTES];
     buffer.clear().get(content);
     return content;
   }
 
-  private Reply.VolumeFacts facts() throws Exception {
-    Reply reply = group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private Reply.VolumeInfo info() throws Exception {
+    Reply reply = group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
@@ -115,7 +115,7 @@ class SourceRestoreIT extends TornLog {
     group.storage.die();
     group.storage.disk.devices().delete("/state/volumes/vol0/data");
     group.storage.start();
-    LoggedSource.await(() -> !facts().troubles().isEmpty());
+    LoggedSource.await(() -> !info().problems().isEmpty());
     byte[] last = source.model;
     WorkResult.SourceRestored result = restored(Optional.empty());
     assertThat(result.former()).contains(result.gid());
@@ -134,7 +134,7 @@ class SourceRestoreIT extends TornLog {
     group.archive.disk = new MemoryDisk();
     group.archive.start();
     OperationReport report = group.storage.await(begin(Optional.empty()));
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.POINT_NOT_FOUND);
   }
 
   @Test
@@ -144,8 +144,8 @@ class SourceRestoreIT extends TornLog {
     group.storage.disk.powerLoss(new Random(1));
     group.storage.disk.devices().delete("/state/volumes/vol0/log-device");
     group.storage.start();
-    LoggedSource.await(() -> !facts().troubles().isEmpty());
-    assertThat(facts().trouble(ReportedProblem.Kind.LOG_GONE).orElseThrow().found())
+    LoggedSource.await(() -> !info().problems().isEmpty());
+    assertThat(info().findProblem(ReportedProblem.Kind.LOG_GONE).orElseThrow().found())
         .contains("log-device does not exist");
     restored(Optional.empty());
     catchUp();
@@ -169,7 +169,9 @@ class SourceRestoreIT extends TornLog {
   void aStorageThatLostEverythingGetsTheVolumeBack() throws Exception {
     source.write(20);
     source.awaitPoint(source.newest());
-    signed = Optional.of(TwinGroup.signed(source.record(1, BYTES, Shipping.by(List.of("p0")))));
+    signed =
+        Optional.of(
+            TwinGroup.signed(source.record(1, BYTES, ShippingSettings.defaults(List.of("p0")))));
     group.storage.die();
     group.storage.disk = new MemoryDisk();
     group.storage.start();
@@ -218,7 +220,7 @@ class SourceRestoreIT extends TornLog {
     CompletableFuture<Void> next = new CompletableFuture<>();
     back = next;
     server.die();
-    Time.system()
+    Env.system()
         .fork(
             "start again",
             () -> {
@@ -239,7 +241,7 @@ class SourceRestoreIT extends TornLog {
     try {
       group.storage.start(operation, epoch, work);
       return done(operation);
-    } catch (NullPointerException | ProcessDiedError | RefusedException e) {
+    } catch (NullPointerException | ProcessDiedError | BackstayException e) {
       back.get(); // refused by a server that has not read its metadata yet
       group.storage.start(operation, epoch, work);
       return done(operation);
@@ -269,13 +271,13 @@ class SourceRestoreIT extends TornLog {
     group.storage.cancel(operation);
     cancelled.countDown();
     group.storage.dieAndStart();
-    assertThat(facts().state()).isEqualTo("RESTORING");
-    assertThat(facts().trouble(ReportedProblem.Kind.RESTORE_UNFINISHED)).isPresent();
-    assertThat(group.storage.door.export("vol0")).isNull();
+    assertThat(info().state()).isEqualTo("RESTORING");
+    assertThat(info().findProblem(ReportedProblem.Kind.RESTORE_UNFINISHED)).isPresent();
+    assertThat(group.storage.endpoint.export("vol0")).isNull();
     assertThatThrownBy(this::hashBackup)
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.WRONG_STATE));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.WRONG_STATE));
     restored(Optional.of(before));
     catchUp();
     assertAllRestored();
@@ -286,7 +288,7 @@ class SourceRestoreIT extends TornLog {
   void nothingIsDestroyedIfThePointDoesNotExist() throws Exception {
     source.write(20);
     OperationReport report = group.storage.await(begin(Optional.of(4711L)));
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_FOUND);
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(volume()).isEqualTo(source.model);
     assertAllRestored();
     assertThat(group.points()).extracting(Point::gid).contains(source.newest());
@@ -294,10 +296,9 @@ class SourceRestoreIT extends TornLog {
 
   @Test
   void aVolumeInUseIsLeftAlone() {
-    group.storage.door.connect("vol0", "qemu");
+    group.storage.endpoint.connect("vol0", "qemu");
     assertThatThrownBy(() -> begin(Optional.of(0L)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.IN_USE));
+            BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.IN_USE));
   }
 }

@@ -4,20 +4,20 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Standby;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
-import io.backstay.wire.HashRanges;
+import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Peer;
 import io.backstay.wire.RangeHashes;
 import io.backstay.wire.Reply;
@@ -37,7 +37,7 @@ class StandbyIT {
 
   private final TwinGroup group = new TwinGroup(FasterTime.by(20));
   private final LoggedSource source = new LoggedSource(group, BYTES);
-  private ProtectionRecord record;
+  private VolumeRecord record;
   private long epoch = 10;
 
   @BeforeEach
@@ -45,13 +45,14 @@ class StandbyIT {
     group.start();
     group.proxy.start();
     group.otherStorage.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     var own =
-        (Reply.OwnPlace)
-            group.otherStorage.service.answer(TwinGroup.WORKER, new Command.FindOwnPlace("vol0"));
+        (Reply.DefaultPaths)
+            group.otherStorage.service.handle(
+                TwinGroup.WORKER, new Command.FindDefaultPaths("vol0"));
     record =
         source
-            .record(1, BYTES, Shipping.by(List.of("p0")))
+            .record(1, BYTES, ShippingSettings.defaults(List.of("p0")))
             .withStandbys(
                 List.of(
                     new Standby(
@@ -83,20 +84,20 @@ class StandbyIT {
     return report.result().orElseThrow();
   }
 
-  private void goBy(ProtectionRecord next, TwinGroup.Server... servers) throws Exception {
+  private void goBy(VolumeRecord next, TwinGroup.Server... servers) throws Exception {
     record = next;
     group.record = Optional.of(next);
     for (TwinGroup.Server server : servers) done(server, TwinGroup.set(next));
   }
 
-  private static Reply.VolumeFacts facts(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  private static Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
   private static RangeHashes hashes(TwinGroup.Server server, boolean begin) throws Exception {
-    var ask = new HashRanges("vol0", 0, BYTES / MIB, begin);
-    return (RangeHashes) server.service.answer(TwinGroup.WORKER, ask);
+    var ask = new ComputeRangeHashes("vol0", 0, BYTES / MIB, begin);
+    return (RangeHashes) server.service.handle(TwinGroup.WORKER, ask);
   }
 
   private void assertTwinsAreEqual() throws Exception {
@@ -107,7 +108,7 @@ class StandbyIT {
 
   /** Makes the standby the target by a hash backup. Returns the gid of its point. */
   private long succeed() throws Exception {
-    Standby next = record.standby("s1").orElseThrow().succeeding(true);
+    Standby next = record.standby("s1").orElseThrow().withSuccessor(true);
     goBy(record.withStandbys(List.of(next)), group.archive, group.otherStorage);
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     long gid = ((WorkResult.BackedUp) done(group.otherStorage, backup)).gid();
@@ -132,17 +133,17 @@ class StandbyIT {
   @Test
   void theLogOfAStandbyIsNotRetained() throws Exception {
     for (int i = 0; i < 4; i++) source.fill();
-    Reply.VolumeFacts standby = facts(group.otherStorage);
+    Reply.VolumeInfo standby = info(group.otherStorage);
     assertThat(standby.state()).isEqualTo("SYNC_READY");
-    assertThat(standby.troubles()).isEmpty();
+    assertThat(standby.problems()).isEmpty();
     assertThat(standby.log().orElseThrow().protectedNow()).isFalse();
-    assertThat(standby.log().orElseThrow().givenUp()).isEmpty();
+    assertThat(standby.log().orElseThrow().discarded()).isEmpty();
     assertTwinsAreEqual();
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     assertThatThrownBy(() -> group.otherStorage.start("run/backup", epoch, backup))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().next()).contains("backstay volume standby promote vol0"));
+            BackstayException.class,
+            e -> assertThat(e.error().next()).contains("backstay volume standby promote vol0"));
   }
 
   @Test
@@ -166,9 +167,9 @@ class StandbyIT {
     goBy(record.withTarget("s1"), group.otherStorage);
     source.write(20);
     snapshotAtTheOther("after");
-    LoggedSource.await(() -> !facts(group.storage).log().orElseThrow().protectedNow());
-    assertThat(facts(group.storage).state()).isEqualTo("SYNC_READY");
-    assertThat(facts(group.otherStorage).state()).isEqualTo("TARGET");
+    LoggedSource.await(() -> !info(group.storage).log().orElseThrow().protectedNow());
+    assertThat(info(group.storage).state()).isEqualTo("SYNC_READY");
+    assertThat(info(group.otherStorage).state()).isEqualTo("TARGET");
     assertTwinsAreEqual();
     assertThat(group.points()).extracting(Point::gid).contains(before, gid, source.newest());
     assertAllRestored();
@@ -186,9 +187,9 @@ class StandbyIT {
     snapshotAtTheOther("alone");
     List<Long> old = gidsOfTheOldTarget();
     group.storage.start();
-    LoggedSource.await(() -> facts(group.storage).state().equals("SYNC_READY"));
+    LoggedSource.await(() -> info(group.storage).state().equals("SYNC_READY"));
     LoggedSource.await(
-        () -> facts(group.storage).log().filter(log -> !log.protectedNow()).isPresent());
+        () -> info(group.storage).log().filter(log -> !log.protectedNow()).isPresent());
     source.write(20);
     snapshotAtTheOther("after");
     assertThat(gidsOfTheOldTarget()).isEqualTo(old);
@@ -199,8 +200,8 @@ class StandbyIT {
   @Test
   void aSessionStartedByTheOldTargetIsOlderThanAllLaterOnes() throws Exception {
     succeed();
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", facts(group.storage).log().get().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", info(group.storage).log().get().session()));
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     source.awaitPoint(((WorkResult.BackedUp) done(group.storage, backup)).gid());
     goBy(record.withTarget("s1"), group.otherStorage);

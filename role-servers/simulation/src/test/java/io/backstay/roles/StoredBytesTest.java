@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.Gauge;
@@ -30,7 +30,7 @@ class StoredBytesTest {
   }
 
   private long storedBytes() throws Exception {
-    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
@@ -44,7 +44,7 @@ class StoredBytesTest {
   void imagesAndDiffsCountAndZeroesDoNot() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     assertThat(storedBytes()).isZero();
     source.putRandom(0, 2 * MIB);
     source.backUp("run/full");
@@ -55,7 +55,7 @@ class StoredBytesTest {
     source.awaitPoint(source.newest());
     assertThat(storedBytes()).isBetween(image + MIB, image + 2 * MIB);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
-    group.archive.service.measure(registry);
+    group.archive.service.registerMetrics(registry);
     LoggedSource.await(() -> registry.find("backstay.volume.stored").gauge() != null);
     Gauge gauge = registry.get("backstay.volume.stored").tag("volume", "vol0").gauge();
     assertThat(gauge.value()).isEqualTo((double) storedBytes());

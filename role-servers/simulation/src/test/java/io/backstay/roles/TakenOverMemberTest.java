@@ -6,18 +6,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.chain.Snap;
 import io.backstay.metadata.MetadataFile;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogSession;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
-import io.backstay.model.Session;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.twin.Brief;
@@ -50,8 +50,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class TakenOverMemberTest {
   private static final int BYTES = TwinGroup.MIB;
-  private static final ProtectionRecord RECORD =
-      ProtectionRecord.builder()
+  private static final VolumeRecord RECORD =
+      VolumeRecord.builder()
           .version(1)
           .volume("vol0")
           .kind(VolumeKind.LOGGED)
@@ -61,7 +61,7 @@ class TakenOverMemberTest {
           .archives(List.of("a0"))
           .primary("a0")
           .log(Optional.of(Brief.logPlan("/log", 32L * BYTES, BYTES)))
-          .shipping(Optional.of(Shipping.by(List.of("p0"))))
+          .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
           .build();
 
   @RegisterExtension final TwinGroup group = new TwinGroup();
@@ -90,7 +90,7 @@ class TakenOverMemberTest {
   private static DiffSidecar diff(int session, long from, long to) {
     return new DiffSidecar(
         "vol0",
-        new Session(session, new SessionUuid(7, 7), Optional.of(from), 0),
+        new LogSession(session, new SessionUuid(7, 7), Optional.of(from), 0),
         Snap.clean(from),
         Snap.clean(to),
         cut(session, from),
@@ -120,21 +120,21 @@ class TakenOverMemberTest {
   void aRemovedProxyCannotSendDiffsWithItsOldRecord() throws Exception {
     add("add", TwinGroup.add(RECORD));
     assertThat(answerTo(diff(1, 1, 2))).isInstanceOf(Message.WdiffVerdict.class);
-    ProtectionRecord next =
-        RECORD.withSettings(RECORD.log().orElseThrow(), Shipping.by(List.of("p1")));
+    VolumeRecord next =
+        RECORD.withSettings(RECORD.log().orElseThrow(), ShippingSettings.defaults(List.of("p1")));
     add("set", TwinGroup.set(next));
-    assertRefused(answerTo(diff(1, 2, 3)), RefusalCode.NOT_AUTHORISED);
+    assertRefused(answerTo(diff(1, 2, 3)), ErrorCode.NOT_AUTHORISED);
   }
 
-  private static void assertRefused(Message answer, RefusalCode code) {
+  private static void assertRefused(Message answer, ErrorCode code) {
     assertThat(answer)
         .isInstanceOfSatisfying(
-            Message.Answer.class,
-            value -> assertThat(((Reply.Refused) value.reply()).refusal().code()).isEqualTo(code));
+            Message.Response.class,
+            value -> assertThat(((Reply.Refused) value.reply()).error().code()).isEqualTo(code));
   }
 
-  private Channel sendLog(TwinGroup.Server from, ProtectionRecord record) throws Exception {
-    Session session = new Session(1, new SessionUuid(7, 7), Optional.of(1L), 0);
+  private Channel sendLog(TwinGroup.Server from, VolumeRecord record) throws Exception {
+    LogSession session = new LogSession(1, new SessionUuid(7, 7), Optional.of(1L), 0);
     Channel log =
         connect(
             from,
@@ -147,8 +147,8 @@ class TakenOverMemberTest {
   @Test
   void aReplacedStorageCannotSendItsLogWithItsOldRecord() throws Exception {
     group.proxy.start();
-    ProtectionRecord next =
-        ProtectionRecord.builder()
+    VolumeRecord next =
+        VolumeRecord.builder()
             .version(2)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -162,10 +162,10 @@ class TakenOverMemberTest {
             .build();
     try (Channel open = sendLog(group.storage, RECORD)) {
       sendLog(group.otherStorage, next).close();
-      assertRefused(afterIdle(open), RefusalCode.NOT_AUTHORISED);
+      assertRefused(afterIdle(open), ErrorCode.NOT_AUTHORISED);
     }
     try (Channel again = sendLog(group.storage, RECORD)) {
-      assertRefused(afterIdle(again), RefusalCode.NOT_AUTHORISED);
+      assertRefused(afterIdle(again), ErrorCode.NOT_AUTHORISED);
     }
   }
 
@@ -183,15 +183,15 @@ class TakenOverMemberTest {
             diff(1, 1, Long.MAX_VALUE - 1),
             diff(1, 1L << 62, (1L << 62) + 1)))
       assertThatThrownBy(() -> answerTo(far)).isInstanceOf(ChannelClosedException.class);
-    assertThatThrownBy(() -> agree(1, Integer.MAX_VALUE)).isInstanceOf(RefusedException.class);
+    assertThatThrownBy(() -> agree(1, Integer.MAX_VALUE)).isInstanceOf(BackstayException.class);
     assertThat(agree(1, 1).number()).isEqualTo(1);
   }
 
-  private Reply.SessionAgreed agree(long epoch, int numberMin) throws Exception {
-    return (Reply.SessionAgreed)
-        group.archive.service.answer(
+  private Reply.SessionNegotiated agree(long epoch, int numberMin) throws Exception {
+    return (Reply.SessionNegotiated)
+        group.archive.service.handle(
             group.storage.self,
-            new Command.AgreeSession(
+            new Command.NegotiateSession(
                 "run/full", "vol0", epoch, new SessionUuid(1, 1), numberMin, 0));
   }
 
@@ -199,12 +199,12 @@ class TakenOverMemberTest {
   @Test
   void aServerTrustsOnlyEpochsIssuedByTheCatalog() throws Exception {
     group.addVolume(BYTES, 1);
-    Refusal fenced = Refusal.of(RefusalCode.FENCED, "no run has this epoch");
+    ErrorInfo fenced = ErrorInfo.of(ErrorCode.FENCED, "no run has this epoch");
     group.catalog = asked -> asked.epoch() > 2 ? new Reply.Refused(fenced) : new Reply.Done();
-    assertThatThrownBy(() -> agree(Long.MAX_VALUE, 1)).isInstanceOf(RefusedException.class);
+    assertThatThrownBy(() -> agree(Long.MAX_VALUE, 1)).isInstanceOf(BackstayException.class);
     for (TwinGroup.Server server : List.of(group.storage, group.archive))
       assertThatThrownBy(() -> server.start("run/x", Long.MAX_VALUE, group.backup()))
-          .isInstanceOf(RefusedException.class);
+          .isInstanceOf(BackstayException.class);
     var image =
         new Message.OpenImage(
             "run/x",
@@ -215,7 +215,7 @@ class TakenOverMemberTest {
             new ImageSource.Plain(Optional.empty()),
             Optional.empty());
     try (Channel channel = connect(group.storage, image)) {
-      assertRefused(channel.receive().message(), RefusalCode.FENCED);
+      assertRefused(channel.receive().message(), ErrorCode.FENCED);
     }
     assertThat(metadata().at("/ledger/epoch").asLong()).isEqualTo(1);
     group.backUp("run/full", 2);
@@ -234,8 +234,8 @@ class TakenOverMemberTest {
       for (String operation : List.of("run/x", "other/x"))
         assertThatThrownBy(() -> server.start(operation, Long.MAX_VALUE, group.backup()))
             .isInstanceOfSatisfying(
-                RefusedException.class,
-                e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.UNREACHABLE));
+                BackstayException.class,
+                e -> assertThat(e.error().code()).isEqualTo(ErrorCode.UNREACHABLE));
     group.backUp("run/full", 2);
   }
 
@@ -243,19 +243,19 @@ class TakenOverMemberTest {
   @Test
   void pointsAreHeldOnlyForReplicasInTheRecordAndNeverLocked() throws Exception {
     add("add", TwinGroup.add(RECORD));
-    assertThat(refusedHold(group.proxy.self, "replica/a9")).isEqualTo(RefusalCode.NOT_AUTHORISED);
-    assertThat(refusedHold(TwinGroup.WORKER, "lock/1")).isEqualTo(RefusalCode.NOT_AUTHORISED);
+    assertThat(refusedHold(group.proxy.self, "replica/a9")).isEqualTo(ErrorCode.NOT_AUTHORISED);
+    assertThat(refusedHold(TwinGroup.WORKER, "lock/1")).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(refusedHold(group.proxy.self, "replica/a0"))
         .as("there is no point yet")
-        .isEqualTo(RefusalCode.POINT_NOT_FOUND);
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
   }
 
-  private RefusalCode refusedHold(Peer peer, String holder) throws Exception {
+  private ErrorCode refusedHold(Peer peer, String holder) throws Exception {
     var hold = new Command.TakeHold(holder, "vol0", 1, Duration.ofHours(1));
     try {
-      throw new AssertionError(group.archive.service.answer(peer, hold));
-    } catch (RefusedException e) {
-      return e.refusal().code();
+      throw new AssertionError(group.archive.service.handle(peer, hold));
+    } catch (BackstayException e) {
+      return e.error().code();
     }
   }
 
@@ -263,7 +263,7 @@ class TakenOverMemberTest {
   void aStorageReleasesOnlyItsOwnHolds() throws Exception {
     group.addVolume(BYTES, 1);
     long gid = group.backUp("run/full", 2).gid();
-    group.archive.service.answer(
+    group.archive.service.handle(
         TwinGroup.WORKER, new Command.TakeHold("run/restore", "vol0", gid, Duration.ofHours(1)));
     try (Channel channel =
         connect(group.storage, new Message.OpenPoint("run/restore", "vol0", gid, 0))) {
@@ -271,7 +271,8 @@ class TakenOverMemberTest {
         Frame frame = channel.receive();
         frame.payload().close();
         if (frame.message() instanceof Message.ImageEnd)
-          channel.send(Frame.of(new Message.Committed(gid, Instant.EPOCH, Point.Proof.FROZEN)));
+          channel.send(
+              Frame.of(new Message.Committed(gid, Instant.EPOCH, Point.ConsistencyProof.FROZEN)));
       }
     } catch (ChannelClosedException e) {
       assertThat(metadata().path("holds").findValuesAsText("operation")).contains("run/restore");

@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.ShortenedInterval;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,7 +17,7 @@ class TemporaryRestoresIT {
   private volatile Duration skipped = Duration.ZERO;
 
   /** Runs the hourly tasks all the time. */
-  private final Time time =
+  private final Env env =
       new ShortenedInterval(Duration.ofHours(1), Duration.ofMillis(10)) {
         @Override
         public Instant now() {
@@ -25,7 +25,7 @@ class TemporaryRestoresIT {
         }
       };
 
-  @RegisterExtension final TwinGroup group = new TwinGroup(time);
+  @RegisterExtension final TwinGroup group = new TwinGroup(env);
 
   @Test
   void onlyTemporaryFilesAreDeletedAndOnlyAfterAWeek() throws Exception {

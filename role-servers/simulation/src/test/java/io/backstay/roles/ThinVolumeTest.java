@@ -4,14 +4,14 @@ import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
-import io.backstay.model.Heal;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.HealRequest;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RestoreDrill;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
-import io.backstay.model.VerifySource;
+import io.backstay.model.RestoreDrillRequest;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VerifySourceRequest;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.model.WorkResult.SourceVerified;
@@ -19,7 +19,7 @@ import io.backstay.nbd.Export;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.twin.Brief;
-import io.backstay.wire.HashRanges;
+import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
 import io.backstay.wire.Reply;
@@ -50,7 +50,7 @@ class ThinVolumeTest {
   private static final String VOLUME = "/state/volumes/vol0/";
   private static final String SUMS = VOLUME + "image-000000.sums";
   private static final List<String> BOTH_SUMS = List.of(SUMS, SUMS + "-copy");
-  private static final Shipping SHIPPING = Shipping.by(List.of("p0"));
+  private static final ShippingSettings SHIPPING = ShippingSettings.defaults(List.of("p0"));
 
   private final TwinGroup group = new TwinGroup(FasterTime.by(20));
   private final Random random = new Random(8);
@@ -77,7 +77,7 @@ class ThinVolumeTest {
 
     assertRestored(group.archive, gid);
     done(group.archive, new Work.Verify(gid, 0));
-    done(group.archive, new RestoreDrill(gid));
+    done(group.archive, new RestoreDrillRequest(gid));
     assertSameAsSource();
     done(group.archive, Brief.replicate("a1", 0));
     assertRestored(group.otherArchive, gid);
@@ -117,10 +117,10 @@ class ThinVolumeTest {
       device.write(800 * GIB, buffer(piece()));
     }
 
-    OperationReport report = run(group.archive, new VerifySource(0));
+    OperationReport report = run(group.archive, new VerifySourceRequest(0));
 
-    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.VERIFICATION_FAILED);
-    assertThat(report.refusal().orElseThrow().found())
+    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(report.error().orElseThrow().found())
         .startsWith("8192 bytes differ")
         .endsWith(500 * GIB + ", " + 800 * GIB);
   }
@@ -131,7 +131,8 @@ class ThinVolumeTest {
     addLogged();
 
     Reply reply =
-        group.storage.service.answer(TwinGroup.WORKER, new HashRanges("vol0", 17 * GIB, 1, true));
+        group.storage.service.handle(
+            TwinGroup.WORKER, new ComputeRangeHashes("vol0", 17 * GIB, 1, true));
 
     assertThat(((RangeHashes) reply).zeroesUpTo()).isEqualTo(500 * GIB);
   }
@@ -145,11 +146,11 @@ class ThinVolumeTest {
     zeroFirstMap(SUMS + "-copy");
 
     assertThat(TwinGroup.refusal(run(group.archive, TwinGroup.restore(gid, "/restore/damaged"))))
-        .isEqualTo(RefusalCode.CORRUPT);
+        .isEqualTo(ErrorCode.CORRUPT);
     assertThat(TwinGroup.refusal(run(group.archive, new Work.Verify(gid, 0))))
-        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+        .isEqualTo(ErrorCode.VERIFICATION_FAILED);
 
-    done(group.archive, new Heal("a1"));
+    done(group.archive, new HealRequest("a1"));
     assertRestored(group.archive, gid);
   }
 
@@ -160,7 +161,7 @@ class ThinVolumeTest {
     for (String path : BOTH_SUMS)
       group.archive.disk.directory(VOLUME).delete(path.substring(VOLUME.length()));
 
-    WorkResult.Healed healed = (WorkResult.Healed) done(group.archive, new Heal("a1"));
+    WorkResult.Healed healed = (WorkResult.Healed) done(group.archive, new HealRequest("a1"));
 
     assertThat(healed.healed()).as("blocks of 64 KiB").isLessThan(500);
     assertRestored(group.archive, gid);
@@ -183,7 +184,7 @@ class ThinVolumeTest {
   private long addPlain() throws Exception {
     start();
     group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES).close();
-    ProtectionRecord record = TwinGroup.record(BYTES).withReplica("a1");
+    VolumeRecord record = TwinGroup.record(BYTES).withReplica("a1");
     for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
       done(server, TwinGroup.add(record));
     return fillAndBackUp();
@@ -235,14 +236,15 @@ class ThinVolumeTest {
   }
 
   private static ByteBuffer buffer(Bytes bytes) {
-    return BufferPool.aligned(PIECE).put(bytes.toArray()).flip();
+    return BufferPool.allocateAligned(PIECE).put(bytes.toArray()).flip();
   }
 
   private void put(long offset) throws Exception {
     Bytes bytes = piece();
     model.put(offset, bytes);
     if (isLogged) {
-      await(answer -> logged.export().write(offset, List.of(buffer(bytes)), PIECE, true, answer));
+      await(
+          callback -> logged.export().write(offset, List.of(buffer(bytes)), PIECE, true, callback));
       return;
     }
     try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
@@ -253,7 +255,7 @@ class ThinVolumeTest {
   private void discard(long offset, long length) throws Exception {
     model.keySet().removeIf(at -> at >= offset && at < offset + length);
     if (isLogged) {
-      await(answer -> logged.export().trim(offset, length, true, answer));
+      await(callback -> logged.export().trim(offset, length, true, callback));
       return;
     }
     try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
@@ -261,10 +263,10 @@ class ThinVolumeTest {
     }
   }
 
-  private static void await(ToIntFunction<Export.Answer> request) throws Exception {
+  private static void await(ToIntFunction<Export.Callback> request) throws Exception {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = request.applyAsInt(later::complete);
-    assertThat(now == Export.LATER ? later.get() : now).isEqualTo(Export.DONE);
+    assertThat(now == Export.DEFERRED ? later.get() : now).isEqualTo(Export.DONE);
   }
 
   private void zeroFirstMap(String path) throws Exception {
@@ -279,19 +281,19 @@ class ThinVolumeTest {
   }
 
   private void apply(long gid) throws Exception {
-    Signed grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
+    SignedContent grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
     done(group.archive, new Work.Apply(gid, Optional.of(grant)));
   }
 
   private void assertSameAsSource() throws Exception {
-    SourceVerified verified = (SourceVerified) done(group.archive, new VerifySource(0));
+    SourceVerified verified = (SourceVerified) done(group.archive, new VerifySourceRequest(0));
     assertThat(verified.proven()).isTrue();
     assertThat(verified.bytesCompared()).isEqualTo(group.points().getLast().sizeBytes());
   }
 
   private void assertRestored(TwinGroup.Server archive, long gid) throws Exception {
     String path = "/restore/" + epoch;
-    Work.Overwrite empty = Work.Overwrite.ONLY_EMPTY;
+    Work.OverwriteMode empty = Work.OverwriteMode.ONLY_EMPTY;
     done(
         archive,
         new Work.Restore(gid, archive.node, Optional.empty(), path, empty, 0, Optional.empty()));
@@ -305,9 +307,9 @@ class ThinVolumeTest {
   private static Map<Long, Bytes> content(TwinGroup.Server server, String path) throws Exception {
     Map<Long, Bytes> found = new TreeMap<>();
     try (BlockDevice device = server.disk.devices().openReadOnly(path)) {
-      ByteBuffer buffer = BufferPool.aligned(PIECE);
+      ByteBuffer buffer = BufferPool.allocateAligned(PIECE);
       long end = device.sizeBytes();
-      for (long at = 0; at < end && (at = device.nextData(at)) < end; at += PIECE) {
+      for (long at = 0; at < end && (at = device.nextDataOffset(at)) < end; at += PIECE) {
         device.read(at, buffer.clear());
         byte[] bytes = new byte[PIECE];
         buffer.get(0, bytes);
@@ -329,7 +331,7 @@ class ThinVolumeTest {
     String operation = "run%d/%s".formatted(++epoch, server.self.name());
     server.start(operation, epoch, work);
     LoggedSource.await(() -> {
-      boolean isOver = !server.watch(operation).running();
+      boolean isOver = !server.watch(operation).isRunning();
       assertThat(diskOperations)
           .as("disk operations of %s", work)
           .hasValueLessThan(DISK_OPERATIONS_MAX);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Command;
@@ -28,7 +28,7 @@ abstract class TornLog {
   void begin() throws Exception {
     group.start();
     group.proxy.start();
-    source.add(Shipping.by(List.of("p0")));
+    source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     source.backUp("run/full");
     writeAndTakeASnapshot();
@@ -46,8 +46,8 @@ abstract class TornLog {
   }
 
   void reset() throws Exception {
-    group.storage.service.answer(
-        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    group.storage.service.handle(
+        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
   }
 
   OperationReport hashBackup() throws Exception {

@@ -3,34 +3,34 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.ArchiveService;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.nbd.MemoryDoor;
+import io.backstay.nbd.MemoryEndpoint;
 import io.backstay.proxy.ProxyService;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
-import io.backstay.server.RoleParts;
+import io.backstay.seam.Env;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
-import io.backstay.space.ReservedDirectory;
+import io.backstay.server.ServerContext;
+import io.backstay.space.ReserveBackedDirectory;
 import io.backstay.storage.StorageService;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
@@ -75,8 +75,8 @@ final class TwinGroup implements AfterEachCallback {
   static final Peer WORKER = new Peer("g", "w0", Role.WORKER);
   static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
 
-  private final Time clock;
-  final MemoryWire wire = new MemoryWire(Time.system());
+  private final Env clock;
+  final MemoryWire wire = new MemoryWire(Env.system());
   final Server storage = new Server(Role.STORAGE, "s0", "n0");
   final Server archive = new Server(Role.ARCHIVE, "a0", "n1");
   final Server proxy = new Server(Role.PROXY, "p0", "n2");
@@ -88,10 +88,10 @@ final class TwinGroup implements AfterEachCallback {
   final Server otherStorage = new Server(Role.STORAGE, "s1", "n5");
 
   /** The volume's record in the catalog, if a test sets it. */
-  volatile Optional<ProtectionRecord> record = Optional.empty();
+  volatile Optional<VolumeRecord> record = Optional.empty();
 
   /** The operators' approvals; see {@link #permission}. */
-  volatile List<Signed> permitted = List.of();
+  volatile List<SignedContent> permitted = List.of();
 
   /** While the catalog is unreachable, the servers use their copy of its records. */
   volatile boolean isCatalogUnreachable;
@@ -99,21 +99,21 @@ final class TwinGroup implements AfterEachCallback {
   volatile List<Reservation> reservations = List.of();
 
   /** The catalog's answer to servers that ask about a run. All other requests fail. */
-  volatile Function<Command.MayDestroy, Reply> catalog = _ -> new Reply.Done();
+  volatile Function<Command.CheckDestroyAllowed, Reply> catalog = _ -> new Reply.Done();
 
   /** Cancellations that runs have left with the catalog. */
-  volatile List<Command.MayResume> cancelled = List.of();
+  volatile List<Command.CheckResumeAllowed> cancelled = List.of();
 
   TwinGroup() {
-    this(Time.system());
+    this(Env.system());
   }
 
-  TwinGroup(Time clock) {
+  TwinGroup(Env clock) {
     this.clock = clock;
   }
 
   /** The catalog confirms every epoch, but gives this answer before data is destroyed. */
-  void whenDestroying(Function<Command.MayDestroy, Reply> answer) {
+  void whenDestroying(Function<Command.CheckDestroyAllowed, Reply> answer) {
     catalog =
         asked ->
             asked.operation() == OperationKind.FULL_BACKUP ? new Reply.Done() : answer.apply(asked);
@@ -141,7 +141,7 @@ final class TwinGroup implements AfterEachCallback {
     /** The servers to which this one cannot open connections. */
     volatile Set<String> blocked = Set.of();
 
-    MemoryDoor door = new MemoryDoor();
+    MemoryEndpoint endpoint = new MemoryEndpoint();
     private MemoryNetwork network;
     private MortalTime time;
 
@@ -162,10 +162,10 @@ final class TwinGroup implements AfterEachCallback {
 
     private boolean isOpening() throws IOException, InterruptedException {
       try {
-        return ((Reply.Volumes) service.answer(WORKER, new Command.ListVolumes()))
+        return ((Reply.Volumes) service.handle(WORKER, new Command.ListVolumes()))
             .volumes().stream()
-                .anyMatch(one -> one.trouble(ReportedProblem.Kind.OPENING).isPresent());
-      } catch (RefusedException e) {
+                .anyMatch(one -> one.findProblem(ReportedProblem.Kind.OPENING).isPresent());
+      } catch (BackstayException e) {
         throw new AssertionError(e);
       }
     }
@@ -174,11 +174,11 @@ final class TwinGroup implements AfterEachCallback {
       network = new MemoryNetwork(wire, self);
       time = new MortalTime(clock);
       ServerConfig config = TwinParts.config(self, node, address, volumeRoots);
-      RoleParts parts =
-          new RoleParts(
+      ServerContext context =
+          new ServerContext(
               config,
               "test",
-              ReservedDirectory.over(disk.directory("/state"), reservedBytes),
+              ReserveBackedDirectory.wrap(disk.directory("/state"), reservedBytes),
               disk.devices(),
               time,
               this::dial,
@@ -187,12 +187,12 @@ final class TwinGroup implements AfterEachCallback {
               TwinParts.GRANTS,
               TwinParts.uses(disk, config),
               new BufferPool(buffers, MIB));
-      door = new MemoryDoor();
+      endpoint = new MemoryEndpoint();
       RoleService next =
           switch (self.role()) {
-            case STORAGE -> new StorageService(parts, disk.sharedMemories(), door);
-            case PROXY -> new ProxyService(parts);
-            default -> new ArchiveService(parts, disk.sharedMemories(), door);
+            case STORAGE -> new StorageService(context, disk.sharedMemories(), endpoint);
+            case PROXY -> new ProxyService(context);
+            default -> new ArchiveService(context, disk.sharedMemories(), endpoint);
           };
       next.start();
       service = next; // like a real server, it answers only after it has read its metadata
@@ -239,9 +239,9 @@ final class TwinGroup implements AfterEachCallback {
     private void converse(Channel channel) {
       try (channel) {
         try {
-          service.converse(channel, channel.receive().message());
-        } catch (RefusedException e) {
-          channel.send(Frame.of(new Message.Answer(new Reply.Refused(e.refusal()))));
+          service.handleTransfer(channel, channel.receive().message());
+        } catch (BackstayException e) {
+          channel.send(Frame.of(new Message.Response(new Reply.Refused(e.error()))));
         }
       } catch (IOException | InterruptedException e) {
         // the peer gets a closed connection
@@ -249,32 +249,33 @@ final class TwinGroup implements AfterEachCallback {
     }
 
     OperationReport start(String operation, long epoch, Work work)
-        throws RefusedException, IOException, InterruptedException {
-      return start(operation, epoch, work, RequestingRun.NOBODY);
+        throws BackstayException, IOException, InterruptedException {
+      return start(operation, epoch, work, RequestingRun.NONE);
     }
 
     OperationReport start(String operation, long epoch, Work work, RequestingRun asker)
-        throws RefusedException, IOException, InterruptedException {
+        throws BackstayException, IOException, InterruptedException {
       return report(
-          service.answer(WORKER, new Command.Start(operation, "vol0", epoch, work, asker)));
+          service.handle(
+              WORKER, new Command.StartOperation(operation, "vol0", epoch, work, asker)));
     }
 
     OperationReport watch(String operation)
-        throws RefusedException, IOException, InterruptedException {
-      return report(service.answer(WORKER, new Command.Watch(operation, "vol0")));
+        throws BackstayException, IOException, InterruptedException {
+      return report(service.handle(WORKER, new Command.WatchOperation(operation, "vol0")));
     }
 
     OperationReport cancel(String operation)
-        throws RefusedException, IOException, InterruptedException {
-      return report(service.answer(WORKER, new Command.Cancel(operation, "vol0")));
+        throws BackstayException, IOException, InterruptedException {
+      return report(service.handle(WORKER, new Command.CancelOperation(operation, "vol0")));
     }
 
     /** Waits until the operation is blocked, and returns the reason. */
     String awaitWaiting(String operation)
-        throws RefusedException, IOException, InterruptedException {
+        throws BackstayException, IOException, InterruptedException {
       OperationReport report = watch(operation);
       while (report.waiting().isEmpty()) {
-        assertThat(report.running()).as(report.toString()).isTrue();
+        assertThat(report.isRunning()).as(report.toString()).isTrue();
         pause();
         report = watch(operation);
       }
@@ -283,9 +284,9 @@ final class TwinGroup implements AfterEachCallback {
 
     /** Watches the operation until it has finished. */
     OperationReport await(String operation)
-        throws RefusedException, IOException, InterruptedException {
+        throws BackstayException, IOException, InterruptedException {
       OperationReport report = watch(operation);
-      while (report.running()) {
+      while (report.isRunning()) {
         pause();
         report = watch(operation);
       }
@@ -326,7 +327,7 @@ final class TwinGroup implements AfterEachCallback {
 
   /** Creates the source and adds the volume at both servers. */
   byte[] addVolume(int bytes, long seed)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     byte[] content = content(bytes, seed);
     try (BlockDevice device = storage.disk.devices().create(SOURCE, bytes)) {
       write(device, content);
@@ -340,8 +341,9 @@ final class TwinGroup implements AfterEachCallback {
   }
 
   /** The location of data and log files that the storage creates itself. */
-  Reply.OwnPlace ownPlace() throws IOException, RefusedException, InterruptedException {
-    return (Reply.OwnPlace) storage.service.answer(WORKER, new Command.FindOwnPlace("vol0"));
+  Reply.DefaultPaths ownPlace() throws IOException, BackstayException, InterruptedException {
+    return (Reply.DefaultPaths)
+        storage.service.handle(WORKER, new Command.FindDefaultPaths("vol0"));
   }
 
   /** Replaces the data of the source. */
@@ -357,15 +359,15 @@ final class TwinGroup implements AfterEachCallback {
     return add(record(bytes));
   }
 
-  static Work add(ProtectionRecord record) {
+  static Work add(VolumeRecord record) {
     return new Work.AddVolume(signed(Cbor.write(record)));
   }
 
-  static Work resize(ProtectionRecord record) {
+  static Work resize(VolumeRecord record) {
     return new Work.Resize(signed(Cbor.write(record)));
   }
 
-  static Work set(ProtectionRecord record) {
+  static Work set(VolumeRecord record) {
     return new Work.SetVolume(signed(Cbor.write(record)));
   }
 
@@ -381,11 +383,11 @@ final class TwinGroup implements AfterEachCallback {
   }
 
   List<Point> points() throws Exception {
-    return ((Reply.Points) archive.service.answer(WORKER, new Command.ListPoints("vol0"))).points();
+    return ((Reply.Points) archive.service.handle(WORKER, new Command.ListPoints("vol0"))).points();
   }
 
-  static RefusalCode refusal(OperationReport report) {
-    return report.refusal().orElseThrow().code();
+  static ErrorCode refusal(OperationReport report) {
+    return report.error().orElseThrow().code();
   }
 
   Work backup() {
@@ -393,15 +395,15 @@ final class TwinGroup implements AfterEachCallback {
   }
 
   static Work restore(long gid, String path) {
-    return restore(gid, path, Optional.empty(), Work.Overwrite.ONLY_EMPTY, Optional.empty());
+    return restore(gid, path, Optional.empty(), Work.OverwriteMode.ONLY_EMPTY, Optional.empty());
   }
 
   static Work restore(
       long gid,
       String path,
-      Optional<Work.Receiver> receiver,
-      Work.Overwrite overwrite,
-      Optional<Signed> grant) {
+      Optional<Work.RestoreReceiver> receiver,
+      Work.OverwriteMode overwrite,
+      Optional<SignedContent> grant) {
     return new Work.Restore(
         gid, receiver.isPresent() ? "n0" : "n1", receiver, path, overwrite, 0, grant);
   }
@@ -409,7 +411,7 @@ final class TwinGroup implements AfterEachCallback {
   /** The decision for each point in the rows of a plan. */
   List<RemovalDecision> decisions(Reply plan) throws Exception {
     List<RemovalDecision> decisions = new ArrayList<>();
-    for (RemovalSummary.Row row : ((Reply.Fates) plan).summary().rows())
+    for (RemovalSummary.Row row : ((Reply.RemovalDecisionList) plan).summary().rows())
       for (Point point : points())
         if (row.covers(point.gid())) decisions.add(RemovalDecision.of(point, row.reasons()));
     return decisions;
@@ -418,14 +420,14 @@ final class TwinGroup implements AfterEachCallback {
   /** With an operator's grant. */
   static Work setRetention(RetentionPolicy policy, String nonce) {
     var set = new Work.SetRetention(Optional.of(policy), Optional.empty());
-    return set.with(Optional.of(grant("retain", set.target(), nonce)));
+    return set.withGrant(Optional.of(grant("retain", set.grantTarget(), nonce)));
   }
 
-  static Signed grant(String command, String target, String nonce) {
+  static SignedContent grant(String command, String target, String nonce) {
     return grant(command, "vol0", target, nonce);
   }
 
-  static Signed grant(String command, String volume, String target, String nonce) {
+  static SignedContent grant(String command, String volume, String target, String nonce) {
     Grant grant =
         new Grant(
             "g",
@@ -435,26 +437,26 @@ final class TwinGroup implements AfterEachCallback {
             Optional.empty(),
             target,
             Optional.empty(),
-            Time.system().now().plus(Duration.ofHours(1)),
+            Env.system().now().plus(Duration.ofHours(1)),
             nonce);
     return signed(Cbor.write(grant));
   }
 
   /** An operator's approval of a path, given as NODE:PATH. */
-  static Signed permission(String place) {
+  static SignedContent permission(String place) {
     return signed(Cbor.write(new PathPermission("g", "vol0", List.of(place))));
   }
 
-  static Signed signed(ProtectionRecord record) {
+  static SignedContent signed(VolumeRecord record) {
     return signed(Cbor.write(record));
   }
 
-  static Signed signed(byte[] content) {
-    return new Signed(Bytes.of(content), Bytes.of(new byte[0]), Bytes.of(new byte[0]));
+  static SignedContent signed(byte[] content) {
+    return new SignedContent(Bytes.of(content), Bytes.of(new byte[0]), Bytes.of(new byte[0]));
   }
 
-  static ProtectionRecord record(long bytes) {
-    return ProtectionRecord.builder()
+  static VolumeRecord record(long bytes) {
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(VolumeKind.PLAIN)
@@ -483,7 +485,7 @@ final class TwinGroup implements AfterEachCallback {
   }
 
   static void write(BlockDevice device, byte[] content) throws IOException {
-    ByteBuffer buffer = BufferPool.aligned(content.length);
+    ByteBuffer buffer = BufferPool.allocateAligned(content.length);
     buffer.put(content).flip();
     device.write(0, buffer);
     device.flush();
@@ -491,7 +493,7 @@ final class TwinGroup implements AfterEachCallback {
 
   static byte[] read(MemoryDisk disk, String path) throws IOException {
     try (BlockDevice device = disk.devices().openReadOnly(path)) {
-      ByteBuffer buffer = BufferPool.aligned((int) device.sizeBytes());
+      ByteBuffer buffer = BufferPool.allocateAligned((int) device.sizeBytes());
       device.read(0, buffer);
       byte[] content = new byte[(int) device.sizeBytes()];
       buffer.flip().get(content);

@@ -1,16 +1,16 @@
 package io.backstay.roles;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SharedRetention;
-import io.backstay.model.Signed;
-import io.backstay.server.GrantCheck;
-import io.backstay.server.PathUses;
-import io.backstay.server.RecordCheck;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.server.GrantVerifier;
+import io.backstay.server.PathClaimRegistry;
+import io.backstay.server.RecordVerifier;
 import io.backstay.server.ServerConfig;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Cbor;
@@ -23,45 +23,47 @@ import java.util.Optional;
 final class TwinParts {
   private TwinParts() {}
 
-  static final RecordCheck RECORDS = signed -> content(signed, ProtectionRecord.class);
+  static final RecordVerifier RECORDS = signed -> content(signed, VolumeRecord.class);
 
-  static final GrantCheck GRANTS =
-      new GrantCheck() {
+  static final GrantVerifier GRANTS =
+      new GrantVerifier() {
         @Override
-        public Grant check(
-            Signed signed, String command, String volume, String target, String operation)
-            throws RefusedException {
+        public Grant verify(
+            SignedContent signed, String command, String volume, String target, String operation)
+            throws BackstayException {
           Grant grant = content(signed, Grant.class);
           boolean isSame = target.equals(grant.target()) || target.endsWith(":" + grant.target());
           if (grant.command().equals(command) && isSame) return grant;
-          throw new RefusedException(RefusalCode.NOT_AUTHORISED, "a grant for " + grant);
+          throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a grant for " + grant);
         }
 
         @Override
-        public void checkPath(Signed signed, String volume, String path) throws RefusedException {
+        public void verifyPath(SignedContent signed, String volume, String path)
+            throws BackstayException {
           List<String> paths = content(signed, PathPermission.class).paths();
           if (paths.stream().noneMatch(one -> one.endsWith(":" + path)))
-            throw new RefusedException(RefusalCode.NOT_AUTHORISED, "a permission for " + paths);
+            throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a permission for " + paths);
         }
 
         @Override
-        public RetentionPolicy checkShared(Signed signed, String volume) throws RefusedException {
+        public RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
+            throws BackstayException {
           SharedRetention shared = content(signed, SharedRetention.class);
           if (shared.covers(volume)) return shared.policy();
-          throw new RefusedException(RefusalCode.NOT_AUTHORISED, "a policy for " + shared);
+          throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a policy for " + shared);
         }
       };
 
-  private static <T> T content(Signed signed, Class<T> type) throws RefusedException {
+  private static <T> T content(SignedContent signed, Class<T> type) throws BackstayException {
     try {
       return Cbor.read(signed.content().toArray(), type);
     } catch (IOException e) {
-      throw new RefusedException(RefusalCode.NOT_AUTHORISED, e.getMessage());
+      throw new BackstayException(ErrorCode.NOT_AUTHORISED, e.getMessage());
     }
   }
 
-  static PathUses uses(MemoryDisk disk, ServerConfig config) throws IOException {
-    return new PathUses(
+  static PathClaimRegistry uses(MemoryDisk disk, ServerConfig config) throws IOException {
+    return new PathClaimRegistry(
         disk.directory("/machine"), disk.devices(), config, disk.directory("/state"), List.of());
   }
 
@@ -81,7 +83,7 @@ final class TwinParts {
         List.of("/restore"),
         volumeRoots,
         Optional.empty(),
-        new ServerConfig.Transfers(16, TwinGroup.MIB, 5, 2),
+        new ServerConfig.TransferLimits(16, TwinGroup.MIB, 5, 2),
         Optional.empty(),
         Optional.empty(),
         Optional.empty());

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -27,7 +27,7 @@ abstract class TwoArchives {
   TwinGroup group;
   LoggedSource source;
   private int operations;
-  ProtectionRecord record;
+  VolumeRecord record;
 
   void begin() throws Exception {
     group = new TwinGroup(clock());
@@ -36,8 +36,8 @@ abstract class TwoArchives {
     group.proxy.start();
     group.otherArchive.disk.directory("/restore").list();
     group.otherArchive.start();
-    source.add(Shipping.by(List.of("p0")));
-    record = source.record(1, BYTES, Shipping.by(List.of("p0"))).withReplica("a1");
+    source.add(ShippingSettings.defaults(List.of("p0")));
+    record = source.record(1, BYTES, ShippingSettings.defaults(List.of("p0"))).withReplica("a1");
     done(group.storage, new Work.SetVolume(TwinGroup.signed(record)), 2);
     done(group.otherArchive, TwinGroup.add(record), 3);
     source.fill();
@@ -47,12 +47,12 @@ abstract class TwoArchives {
     LoggedSource.await(() -> recordVersion(group.archive) == 2);
   }
 
-  Time clock() {
+  Env clock() {
     return time;
   }
 
-  static Reply.VolumeFacts volumeAt(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+  static Reply.VolumeInfo volumeAt(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
@@ -74,7 +74,7 @@ abstract class TwoArchives {
   }
 
   /** Sets this record at archive and storage, as after a synchronization. */
-  void goBy(ProtectionRecord next) throws Exception {
+  void goBy(VolumeRecord next) throws Exception {
     record = next;
     for (TwinGroup.Server server : List.of(group.archive, group.storage))
       done(server, new Work.SetVolume(TwinGroup.signed(next)), 4 + next.version());
@@ -117,7 +117,7 @@ abstract class TwoArchives {
 
   List<Point> replicas() throws Exception {
     Reply reply =
-        group.otherArchive.service.answer(TwinGroup.WORKER, new Command.ListPoints("vol0"));
+        group.otherArchive.service.handle(TwinGroup.WORKER, new Command.ListPoints("vol0"));
     return ((Reply.Points) reply).points();
   }
 
@@ -133,7 +133,7 @@ abstract class TwoArchives {
               "n4",
               Optional.empty(),
               path,
-              Work.Overwrite.ONLY_EMPTY,
+              Work.OverwriteMode.ONLY_EMPTY,
               0,
               Optional.empty()),
           0);

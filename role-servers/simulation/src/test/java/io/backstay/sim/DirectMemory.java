@@ -19,7 +19,7 @@ public final class DirectMemory {
   private static final long LIMIT = Runtime.getRuntime().maxMemory();
 
   private static final long STILL_NANOS = 5_000_000;
-  private static final long BUSY_MACHINE_MILLIS = 20_000;
+  private static final long BUSY_HOST_MILLIS = 20_000;
 
   private static final BufferPoolMXBean DIRECT =
       ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class).stream()
@@ -53,7 +53,7 @@ public final class DirectMemory {
     Reference<Object> one = new PhantomReference<>(new Object(), found);
     System.gc();
     try {
-      found.remove(BUSY_MACHINE_MILLIS);
+      found.remove(BUSY_HOST_MILLIS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

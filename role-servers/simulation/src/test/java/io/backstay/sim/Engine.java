@@ -1,14 +1,14 @@
 package io.backstay.sim;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.GroupKeys;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Peer;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +32,7 @@ public final class Engine {
 
   /** A process that executes runs. */
   public record Worker(
-      SimulatedProcess process, MemoryNetwork network, Time time, Servers servers) {}
+      SimulatedProcess process, MemoryNetwork network, Env env, ServerRpc servers) {}
 
   public Engine(SimulatedGroup group) {
     this.group = group;
@@ -45,8 +45,8 @@ public final class Engine {
     SimulatedProcess process = new SimulatedProcess(name);
     Peer self = new Peer(GroupKeys.GROUP, name, Role.WORKER);
     MemoryNetwork network = new MemoryNetwork(group.wire(), self);
-    Time time = new SimulatedTime(group.scheduler(), process, () -> 0);
-    return new Worker(process, network, time, group.remote(self, network, time));
+    Env env = new SimulatedTime(group.scheduler(), process, () -> 0);
+    return new Worker(process, network, env, group.remote(self, network, env));
   }
 
   public List<StoredRun> runs() {
@@ -73,15 +73,15 @@ public final class Engine {
     Worker by = worker;
     long attempt = run.nextAttempt();
     Execution execution = new Execution(group, this, run, attempt, by);
-    by.time().fork(run.runId() + "." + attempt, () -> execute(run, execution));
+    by.env().fork(run.runId() + "." + attempt, () -> execute(run, execution));
   }
 
   private void execute(StoredRun run, Execution execution) {
     try {
       Object result = run.script().run(execution);
       close(run, execution, new SimulationResult.Done(result));
-    } catch (RefusedException e) {
-      close(run, execution, new SimulationResult.Refused(e.refusal()));
+    } catch (BackstayException e) {
+      close(run, execution, new SimulationResult.Refused(e.error()));
     } catch (StoredRun.CancelledException e) {
       close(run, execution, new SimulationResult.Cancelled());
     } catch (Execution.ReplacedException e) {

@@ -1,21 +1,21 @@
 package io.backstay.sim;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.GroupKeys;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -35,8 +35,8 @@ public final class Execution {
   private final Engine engine;
   private final StoredRun run;
   private final long attempt;
-  private final Servers servers;
-  private final Time time;
+  private final ServerRpc servers;
+  private final Env env;
   private boolean detached;
   private long heardNanos;
 
@@ -47,7 +47,7 @@ public final class Execution {
 
   /** A request to a server, retried until it is answered. */
   public interface Activity<T> {
-    T answer() throws IOException, RefusedException, InterruptedException;
+    T answer() throws IOException, BackstayException, InterruptedException;
   }
 
   /** An operation at a server. */
@@ -56,7 +56,7 @@ public final class Execution {
 
   /** Work under a reservation. */
   public interface UnderEpoch<T> {
-    T work(long epoch) throws RefusedException, StoredRun.CancelledException, InterruptedException;
+    T work(long epoch) throws BackstayException, StoredRun.CancelledException, InterruptedException;
   }
 
   Execution(
@@ -66,7 +66,7 @@ public final class Execution {
     this.run = run;
     this.attempt = attempt;
     this.servers = worker.servers();
-    this.time = worker.time();
+    this.env = worker.env();
     this.heardNanos = group.scheduler().nanos();
   }
 
@@ -84,26 +84,26 @@ public final class Execution {
 
   /** The reply, which must be of this kind. A refusal is thrown. */
   public <T extends Reply> T ask(String server, Command command, Class<T> type)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     Reply reply = call(server, command);
-    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+    if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
     return type.cast(reply);
   }
 
   /** Sends a command with an operator's identity, for commands that workers may not send. */
   public <T extends Reply> T askAsOperator(String server, Command command, Class<T> type)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     // Each call opens a connection: a shared one would stay locked if this worker were killed.
     Peer self = new Peer(GroupKeys.GROUP, "operator", Role.OPERATOR);
     Reply reply =
-        group.remote(self, new MemoryNetwork(group.wire(), self), time).call(server, command);
-    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+        group.remote(self, new MemoryNetwork(group.wire(), self), env).call(server, command);
+    if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
     return type.cast(reply);
   }
 
   /** One recorded step: all later attempts get its result. */
   public <T> T step(String name, Activity<T> activity)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     while (!run.history().containsKey(name)) {
       if (!isCurrent()) throw new ReplacedException();
       if (run.cancelRequested() && !detached) throw new StoredRun.CancelledException();
@@ -112,7 +112,7 @@ public final class Execution {
       run.history().put(name, result);
     }
     Object known = run.history().get(name);
-    if (known instanceof Refusal refusal) throw new RefusedException(refusal);
+    if (known instanceof ErrorInfo error) throw new BackstayException(error);
     @SuppressWarnings("unchecked")
     T result = (T) known;
     return result;
@@ -124,12 +124,13 @@ public final class Execution {
     while (true) {
       try {
         return activity.answer();
-      } catch (RefusedException e) {
-        if (e.refusal().code().advice() != RefusalCode.Advice.RETRY) return superseded(e.refusal());
+      } catch (BackstayException e) {
+        if (e.error().code().retryAdvice() != ErrorCode.RetryAdvice.RETRY)
+          return superseded(e.error());
       } catch (IOException e) {
         // unreachable: retry
       }
-      time.sleep(delay);
+      env.sleep(delay);
       if (!isCurrent()) throw new ReplacedException();
       if (run.cancelRequested() && !detached) throw new StoredRun.CancelledException();
       delay = delay.multipliedBy(2);
@@ -138,26 +139,22 @@ public final class Execution {
   }
 
   /** Maps every refusal that means a lost reservation to one common refusal. */
-  private static Refusal superseded(Refusal refusal) {
-    return refusal.code().advice() == RefusalCode.Advice.FENCED
-        ? new Refusal(
-            RefusalCode.SUPERSEDED,
-            refusal.message(),
-            refusal.attempted(),
-            refusal.found(),
-            refusal.next())
-        : refusal;
+  private static ErrorInfo superseded(ErrorInfo error) {
+    return error.code().retryAdvice() == ErrorCode.RetryAdvice.FENCED
+        ? new ErrorInfo(
+            ErrorCode.SUPERSEDED, error.message(), error.attempted(), error.found(), error.next())
+        : error;
   }
 
   /** Reserves the volume, does the work, and always releases the volume. */
   public <T> T reserved(OperationKind kind, UnderEpoch<T> work)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     Reservation held = step("reserve", () -> reserve(kind));
     T result;
     try {
       result = work.work(held.epoch());
-    } catch (RefusedException e) {
-      if (e.refusal().code() != RefusalCode.SUPERSEDED) release(held);
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.SUPERSEDED) release(held);
       throw e;
     } catch (StoredRun.CancelledException e) {
       release(held);
@@ -168,32 +165,36 @@ public final class Execution {
   }
 
   private Reservation reserve(OperationKind kind)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     Optional<Long> supersedes = Optional.empty();
     for (int turn = 1; ; turn++) {
       Reply reply =
           call(
               "c0",
-              new Command.Reserve(
+              new Command.ReserveVolume(
                   run.volume(), kind, run.workflowId(), run.runId(), "input", supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
       Reply.Refused refused = (Reply.Refused) reply;
       boolean over = refused.holder().filter(holder -> !engine.isOpen(holder)).isPresent();
-      if (!over || turn == TURNS_MAX) throw new RefusedException(refused.refusal());
+      if (!over || turn == TURNS_MAX) throw new BackstayException(refused.error());
       supersedes = Optional.of(refused.holder().get().epoch());
     }
   }
 
   private void release(Reservation held)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     detached(
         "release",
-        () -> ask("c0", new Command.Release(held.volume(), held.epoch()), Reply.Done.class));
+        () ->
+            ask(
+                "c0",
+                new Command.ReleaseReservation(held.volume(), held.epoch()),
+                Reply.Done.class));
   }
 
   /** A step that is executed even after the run was cancelled. */
   public <T> T detached(String name, Activity<T> activity)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     boolean before = detached;
     detached = true;
     try {
@@ -203,7 +204,7 @@ public final class Execution {
     }
   }
 
-  public Order order(String server, String step, long epoch, Work work) {
+  public Order request(String server, String step, long epoch, Work work) {
     return new Order(server, run.runId() + "/" + step, epoch, work, Optional.empty());
   }
 
@@ -212,47 +213,51 @@ public final class Execution {
   }
 
   /** Starts one operation and watches it until it finishes. Stops it if the run is cancelled. */
-  public <T extends WorkResult> T carryOut(Order order, Class<T> type)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+  public <T extends WorkResult> T execute(Order request, Class<T> type)
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     try {
-      return type.cast(step("carry out " + order.operation(), () -> watched(order)));
+      return type.cast(step("carry out " + request.operation(), () -> watched(request)));
     } catch (StoredRun.CancelledException e) {
-      Optional<WorkResult> finished = detached("stop " + order.operation(), () -> stopped(order));
+      Optional<WorkResult> finished =
+          detached("stop " + request.operation(), () -> stopped(request));
       if (finished.isEmpty()) throw e;
       return type.cast(finished.get());
     }
   }
 
-  /** Like {@link #carryOut}, for a run that was already cancelled. */
-  public <T extends WorkResult> T detachedOrder(Order order, Class<T> type)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+  /** Like {@link #execute}, for a run that was already cancelled. */
+  public <T extends WorkResult> T detachedOrder(Order request, Class<T> type)
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     boolean before = detached;
     detached = true;
     try {
-      return carryOut(order, type);
+      return execute(request, type);
     } finally {
       detached = before;
     }
   }
 
-  private WorkResult watched(Order order)
-      throws IOException, RefusedException, InterruptedException {
-    Command.Start start =
-        new Command.Start(order.operation(), run.volume(), order.epoch(), order.work());
+  private WorkResult watched(Order request)
+      throws IOException, BackstayException, InterruptedException {
+    Command.StartOperation start =
+        new Command.StartOperation(
+            request.operation(), run.volume(), request.epoch(), request.work());
     boolean attached = false;
     long heldNanos = Long.MIN_VALUE;
     while (true) {
-      if (order.heldGid().isPresent() && group.scheduler().nanos() - heldNanos > 600_000_000_000L) {
-        takeHold(order);
+      if (request.heldGid().isPresent()
+          && group.scheduler().nanos() - heldNanos > 600_000_000_000L) {
+        takeHold(request);
         heldNanos = group.scheduler().nanos();
       }
       Reply reply =
           attached
-              ? call(order.server(), new Command.Watch(order.operation(), run.volume()))
-              : call(order.server(), start);
+              ? call(
+                  request.server(), new Command.WatchOperation(request.operation(), run.volume()))
+              : call(request.server(), start);
       if (reply instanceof Reply.Refused refused) {
-        if (!attached || refused.refusal().code() != RefusalCode.UNKNOWN_OPERATION)
-          throw new RefusedException(refused.refusal());
+        if (!attached || refused.error().code() != ErrorCode.UNKNOWN_OPERATION)
+          throw new BackstayException(refused.error());
         attached = false;
         continue;
       }
@@ -262,12 +267,12 @@ public final class Execution {
         case DONE -> {
           return report.result().orElseThrow();
         }
-        case REFUSED -> throw new RefusedException(report.refusal().orElseThrow());
+        case REFUSED -> throw new BackstayException(report.error().orElseThrow());
         case CANCELLED ->
-            throw new RefusedException(RefusalCode.CANCELLED, "cancelled at its server");
+            throw new BackstayException(ErrorCode.CANCELLED, "cancelled at its server");
         case RUNNING, PARKED -> heartbeat();
       }
-      time.sleep(POLL_EVERY);
+      env.sleep(POLL_EVERY);
     }
   }
 
@@ -275,61 +280,63 @@ public final class Execution {
    * Contacts the engine occasionally. This is the only time that a worker notices that its run has
    * ended.
    */
-  private void heartbeat() throws RefusedException, IOException {
+  private void heartbeat() throws BackstayException, IOException {
     if (group.scheduler().nanos() - heardNanos < HEARD_EVERY.toNanos()) return;
     heardNanos = group.scheduler().nanos();
     if (!isCurrent()) throw new ReplacedException();
     if (run.cancelRequested() && !detached) throw new IOException("asked to stop");
   }
 
-  private Optional<WorkResult> stopped(Order order)
-      throws IOException, RefusedException, InterruptedException {
-    Reply reply = call(order.server(), new Command.Cancel(order.operation(), run.volume()));
-    while (reply instanceof Reply.Operation(OperationReport report) && report.running()) {
-      time.sleep(POLL_EVERY);
-      reply = call(order.server(), new Command.Watch(order.operation(), run.volume()));
+  private Optional<WorkResult> stopped(Order request)
+      throws IOException, BackstayException, InterruptedException {
+    Reply reply =
+        call(request.server(), new Command.CancelOperation(request.operation(), run.volume()));
+    while (reply instanceof Reply.Operation(OperationReport report) && report.isRunning()) {
+      env.sleep(POLL_EVERY);
+      reply = call(request.server(), new Command.WatchOperation(request.operation(), run.volume()));
     }
     if (reply instanceof Reply.Operation(OperationReport report)) return report.result();
-    Refusal refusal = ((Reply.Refused) reply).refusal();
+    ErrorInfo error = ((Reply.Refused) reply).error();
     boolean gone =
-        refusal.code() == RefusalCode.UNKNOWN_OPERATION
-            || refusal.code() == RefusalCode.UNKNOWN_VOLUME
-            || refusal.code().advice() == RefusalCode.Advice.FENCED;
+        error.code() == ErrorCode.UNKNOWN_OPERATION
+            || error.code() == ErrorCode.UNKNOWN_VOLUME
+            || error.code().retryAdvice() == ErrorCode.RetryAdvice.FENCED;
     if (gone) return Optional.empty();
-    throw new RefusedException(refusal);
+    throw new BackstayException(error);
   }
 
-  private Reply takeHold(Order order) throws IOException, RefusedException, InterruptedException {
+  private Reply takeHold(Order request)
+      throws IOException, BackstayException, InterruptedException {
     return ask(
-        order.server(),
+        request.server(),
         new Command.TakeHold(
-            order.operation(), run.volume(), order.heldGid().orElseThrow(), HOLD_FOR),
+            request.operation(), run.volume(), request.heldGid().orElseThrow(), HOLD_FOR),
         Reply.Done.class);
   }
 
   /** Holds the point before the operation starts, and releases it at the end. */
-  public <T extends WorkResult> T holding(Order order, Class<T> type)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
-    step("hold", () -> takeHold(order));
+  public <T extends WorkResult> T holding(Order request, Class<T> type)
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
+    step("hold", () -> takeHold(request));
     T result;
     try {
-      result = carryOut(order, type);
-    } catch (RefusedException | StoredRun.CancelledException e) {
-      releaseHold(order);
+      result = execute(request, type);
+    } catch (BackstayException | StoredRun.CancelledException e) {
+      releaseHold(request);
       throw e;
     }
-    releaseHold(order);
+    releaseHold(request);
     return result;
   }
 
-  private void releaseHold(Order order)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+  private void releaseHold(Order request)
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     detached(
         "let go",
         () ->
             ask(
-                order.server(),
-                new Command.ReleaseHold(order.operation(), run.volume()),
+                request.server(),
+                new Command.ReleaseHold(request.operation(), run.volume()),
                 Reply.Done.class));
   }
 

@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.Work;
@@ -79,14 +79,14 @@ final class Expectations implements Witness {
 
   @Override
   public Before asked(String server, Peer by, Command command) {
-    if (command instanceof Command.Start start) {
+    if (command instanceof Command.StartOperation start) {
       VolumeModel volume = volumes.get(start.volume());
       volume.beganNanos().putIfAbsent(start.operation(), nanos.getAsLong());
       mayGo(volume, start);
       long epoch = volume.epochs().getOrDefault(server, 0L);
       return new Before(nanos.getAsLong(), epoch, revision, cancelled.test(start.operation()));
     }
-    if (command instanceof Command.Reserve reserve) {
+    if (command instanceof Command.ReserveVolume reserve) {
       TreeMap<Long, String> holders = new TreeMap<>(volumes.get(reserve.volume()).holders());
       return before(holders.isEmpty() ? 0 : holders.lastKey());
     }
@@ -98,13 +98,13 @@ final class Expectations implements Witness {
   }
 
   /** After the request, a point may disappear at any time, whatever the answer is. */
-  private static void mayGo(VolumeModel volume, Command.Start start) {
+  private static void mayGo(VolumeModel volume, Command.StartOperation start) {
     switch (start.work()) {
       case Work.DeletePoint delete -> volume.mayGo().add(delete.gid());
       case Work.ClearVolume clear -> {
         volume.clears().add(start.operation());
         volume.mayGo().addAll(volume.points().keySet());
-        volume.mayGo().addAll(volume.told().keySet());
+        volume.mayGo().addAll(volume.notified().keySet());
       }
       default -> {}
     }
@@ -114,7 +114,7 @@ final class Expectations implements Witness {
   public void answered(String server, Peer to, Command command, Before before, Reply reply) {
     switch (reply) {
       case Reply.Operation(OperationReport report) -> {
-        if (command instanceof Command.Start start) started(server, start, before);
+        if (command instanceof Command.StartOperation start) started(server, start, before);
         reported(server, report);
       }
       case Reply.Operations(List<OperationReport> reports) ->
@@ -122,20 +122,20 @@ final class Expectations implements Witness {
       case Reply.Points(List<Point> points, Boolean _, var _) -> {
         String volume = ((Command.ListPoints) command).volume();
         for (Point point : points) {
-          if (!volumes.get(volume).told().containsKey(point.gid()))
-            told(volume, point.gid(), "listed");
+          if (!volumes.get(volume).notified().containsKey(point.gid()))
+            notified(volume, point.gid(), "listed");
         }
       }
-      case Reply.Reserved reserved -> reserved((Command.Reserve) command, before, reserved);
+      case Reply.Reserved reserved -> reserved((Command.ReserveVolume) command, before, reserved);
       case Reply.CatalogRecords records -> {
-        if (records.mark().revision() < before.revision())
+        if (records.version().revision() < before.revision())
           violated(
               "5",
               "the catalog reported revision %d after %d"
-                  .formatted(records.mark().revision(), before.revision()));
-        revision = Math.max(revision, records.mark().revision());
+                  .formatted(records.version().revision(), before.revision()));
+        revision = Math.max(revision, records.version().revision());
       }
-      case Reply.Refused refused -> count(refused.refusal().code().word());
+      case Reply.Refused refused -> count(refused.error().code().externalName());
       default -> {}
     }
   }
@@ -149,7 +149,7 @@ final class Expectations implements Witness {
     return counts;
   }
 
-  private void started(String server, Command.Start start, Before before) {
+  private void started(String server, Command.StartOperation start, Before before) {
     VolumeModel volume = volumes.get(start.volume());
     boolean first = volume.known().add(server + " " + start.operation());
     if (first && before.over())
@@ -158,7 +158,7 @@ final class Expectations implements Witness {
           "%s began %s although its run was already cancelled"
               .formatted(server, start.operation()));
     if (start.work() instanceof Work.ClearVolume) volume.claim(Optional.empty());
-    if (!Exclusion.reserves(start.work().kind())) return;
+    if (!ConcurrencyRules.needsReservation(start.work().kind())) return;
     if (first && start.epoch() < before.epoch())
       violated(
           "8",
@@ -173,16 +173,16 @@ final class Expectations implements Witness {
     volumes.get(report.volume()).clears().remove(report.operation());
     String key = server + " " + report.operation();
     JsonNode end =
-        Cbor.json()
+        Cbor.jsonMapper()
             .createObjectNode()
             .put("state", report.state().name())
             .putPOJO("result", Cbor.hash(report.result()))
-            .put("refusal", report.refusal().map(r -> r.code().word()).orElse(""));
+            .put("refusal", report.error().map(r -> r.code().externalName()).orElse(""));
     JsonNode earlier = ended.putIfAbsent(key, end);
     if (earlier != null && !earlier.equals(end))
       violated("5", "%s ended as %s and then as %s".formatted(key, earlier, end));
     if (report.result().orElse(null) instanceof WorkResult.BackedUp done) {
-      told(report.volume(), done.gid(), report.operation());
+      notified(report.volume(), done.gid(), report.operation());
       counted(report, done);
     }
   }
@@ -198,16 +198,16 @@ final class Expectations implements Witness {
     if (!right) violated("9", "counts of %s cannot be: %s".formatted(report.operation(), done));
   }
 
-  private void told(String name, long gid, String operation) {
+  private void notified(String name, long gid, String operation) {
     VolumeModel volume = volumes.get(name);
     // A requested clear may have removed the point, or may do so later.
     if (!volume.clears().isEmpty()) volume.mayGo().add(gid);
-    String other = volume.told().put(gid, operation);
+    String other = volume.notified().put(gid, operation);
     if (other != null && !other.equals("listed") && !other.equals(operation))
       violated("3", "gid %d of %s was made by %s and by %s".formatted(gid, name, other, operation));
   }
 
-  private void reserved(Command.Reserve command, Before before, Reply.Reserved reply) {
+  private void reserved(Command.ReserveVolume command, Before before, Reply.Reserved reply) {
     VolumeModel volume = volumes.get(command.volume());
     long epoch = reply.reservation().epoch();
     String holder = command.workflowId() + " " + command.originalRunId();
@@ -236,7 +236,7 @@ final class Expectations implements Witness {
    * from the same run.
    */
   private static String key(Message.OpenImage open) {
-    return open.stamp().known() ? open.stamp().evidence() : open.operation();
+    return open.stamp().isKnown() ? open.stamp().evidence() : open.operation();
   }
 
   @Override
@@ -245,7 +245,7 @@ final class Expectations implements Witness {
     VolumeModel volume = volumes.get(open.volume());
     if (resume.committed().isPresent()) {
       count("image committed before");
-      told(open.volume(), resume.committed().get().gid(), open.operation());
+      notified(open.volume(), resume.committed().get().gid(), open.operation());
       volume.claim(Optional.empty());
       return;
     }
@@ -281,7 +281,7 @@ final class Expectations implements Witness {
   public void imageCommitted(String archive, Message.OpenImage open, Message.Committed committed) {
     VolumeModel volume = volumes.get(open.volume());
     volume.claim(Optional.empty());
-    told(open.volume(), committed.gid(), open.operation());
+    notified(open.volume(), committed.gid(), open.operation());
     long epoch = volume.epochs().getOrDefault(archive, 0L);
     if (open.epoch() < epoch)
       violated(

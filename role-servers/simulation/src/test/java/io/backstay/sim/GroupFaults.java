@@ -245,7 +245,7 @@ public abstract class GroupFaults implements Chaos.Striker {
     paths.add(SimulatedNode.STATE);
     below(node, List.of(), paths);
     for (String folder : List.of("/dev", "/restore"))
-      node.look(mount -> mount.directory(folder).list())
+      node.poll(mount -> mount.directory(folder).list())
           .forEach(name -> paths.add(folder + "/" + name));
     return any(paths);
   }

@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.Work;
@@ -58,9 +58,9 @@ final class Inspection {
   }
 
   /** Called for each restore to this path. */
-  void pathUsed(SimulatedNode node, String path, Work.Overwrite overwrite) {
+  void pathUsed(SimulatedNode node, String path, Work.OverwriteMode overwrite) {
     pathsUsed.merge(node.name() + path, 1, Integer::sum);
-    if (overwrite == Work.Overwrite.OVERWRITE) overwritten.add(node.name() + path);
+    if (overwrite == Work.OverwriteMode.OVERWRITE) overwritten.add(node.name() + path);
   }
 
   private boolean isOnlyOnce(SimulatedNode node, String path) {
@@ -73,7 +73,7 @@ final class Inspection {
       Optional<JsonNode> found = metadata(group.archive(), volume.name());
       JsonNode meta = found.orElse(null);
       if (meta == null) {
-        if (!volume.told().isEmpty()) vanished(volume, volume.told().firstKey(), List.of());
+        if (!volume.notified().isEmpty()) vanished(volume, volume.notified().firstKey(), List.of());
         continue;
       }
       points(volume, meta);
@@ -98,7 +98,7 @@ final class Inspection {
       gids.add(gid);
       PointModel known = volume.points().get(gid);
       if (known == null || !known.point().equals(point)) {
-        if (known != null && volume.told().containsKey(gid))
+        if (known != null && volume.notified().containsKey(gid))
           throw new Violation(
               "3",
               "gid %d of %s was %s and is %s".formatted(gid, volume.name(), known.point(), point));
@@ -107,15 +107,15 @@ final class Inspection {
     }
     if (!gids.equals(gids.stream().sorted().distinct().toList()))
       throw new Violation("3", "gids of %s are %s".formatted(volume.name(), gids));
-    for (long gid : volume.told().keySet()) {
+    for (long gid : volume.notified().keySet()) {
       if (!gids.contains(gid) && !volume.mayGo().contains(gid)) vanished(volume, gid, gids);
     }
     long next = meta.get("nextGid").asLong();
-    if (!volume.told().isEmpty() && next <= volume.told().lastKey())
+    if (!volume.notified().isEmpty() && next <= volume.notified().lastKey())
       throw new Violation(
           "3",
           "the next gid of %s is %d after %d"
-              .formatted(volume.name(), next, volume.told().lastKey()));
+              .formatted(volume.name(), next, volume.notified().lastKey()));
     for (long gid : gids) {
       if (gid >= next)
         throw new Violation(
@@ -127,7 +127,7 @@ final class Inspection {
     throw new Violation(
         "3",
         "gid %d of %s, made by %s, is lost; there are %s"
-            .formatted(gid, volume.name(), volume.told().get(gid), left));
+            .formatted(gid, volume.name(), volume.notified().get(gid), left));
   }
 
   /** Adds a new point. It must have the data that the source had during the backup (rule L10). */
@@ -141,7 +141,8 @@ final class Inspection {
     long began = volume.beganNanos().getOrDefault(operation, 0L);
     List<ModelImage> had = volume.source().between(began, now);
     String path = bare.rawPath(volume.name());
-    boolean oneMoment = !point.get("proof").asText().equals(Point.Proof.UNPROVEN.word());
+    boolean oneMoment =
+        !point.get("proof").asText().equals(Point.ConsistencyProof.UNPROVEN.externalName());
     ModelImage content =
         oneMoment ? wholly(volume, path, had, point) : pieced(volume, path, had, point);
     bytesCompared += content.sizeBytes();
@@ -200,7 +201,7 @@ final class Inspection {
     }
     for (int i = 0; i < kinds.size(); i++) {
       for (int j = i + 1; j < kinds.size(); j++) {
-        if (!Exclusion.mayRunBeside(kinds.get(i), kinds.get(j)))
+        if (!ConcurrencyRules.canRunConcurrently(kinds.get(i), kinds.get(j)))
           throw new Violation("7", "on %s run %s".formatted(volume.name(), kinds));
       }
     }
@@ -295,7 +296,7 @@ final class Inspection {
     int name = path.lastIndexOf('/') + 1;
     String folder = path.substring(0, name - 1);
     boolean named =
-        node.look(mount -> mount.directory(folder).list()).contains(path.substring(name));
+        node.poll(mount -> mount.directory(folder).list()).contains(path.substring(name));
     return named ? path : path + ".partial";
   }
 

@@ -50,8 +50,8 @@ final class Mirrored implements InvocationHandler {
   static Directory over(Directory root, SimulatedNode node) throws IOException {
     // The process may die while it reads, so the old mirror is replaced only afterwards.
     Directory read = new MemoryDisk().directory("/");
-    if (root.has(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES));
-    return node.look(mount -> {
+    if (root.exists(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES));
+    return node.poll(mount -> {
       Directory state = mount.directory(SimulatedNode.STATE);
       state.delete(VOLUMES);
       copy(read, state);
@@ -63,7 +63,7 @@ final class Mirrored implements InvocationHandler {
     for (String name : from.list()) {
       Optional<Directory> folder = folder(from, name);
       if (folder.isPresent()) copy(folder.get(), to.child(name));
-      else to.publish(name, from.read(name));
+      else to.writeAtomically(name, from.read(name));
     }
     to.sync();
   }
@@ -98,7 +98,7 @@ final class Mirrored implements InvocationHandler {
       throw e.getCause();
     }
     if (!REPEATED.contains(method.getName())) return result;
-    return node.look(_ -> {
+    return node.poll(_ -> {
       try {
         Object twin = method.invoke(mirror, same);
         return result == null

@@ -99,9 +99,9 @@ class RegressionTest {
           SimulatedServer receiver = world.group().receiver();
           receiver
               .node()
-              .look(mount -> {
+              .poll(mount -> {
                 try (AppendFile torn =
-                    mount.directory("/state/targets").append("0123456789ab.tmp")) {
+                    mount.directory("/state/targets").openForAppend("0123456789ab.tmp")) {
                   torn.append(ByteBuffer.wrap(new byte[7]));
                   return torn;
                 }

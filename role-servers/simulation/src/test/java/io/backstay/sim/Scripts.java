@@ -1,13 +1,13 @@
 package io.backstay.sim;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
 import io.backstay.model.PathPermission;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.server.GroupKeys;
@@ -32,7 +32,7 @@ final class Scripts {
   }
 
   /** An operator's grant for one destructive step. */
-  private Signed grant(Execution steps, String command, String target) {
+  private SignedContent grant(Execution steps, String command, String target) {
     return group
         .keys()
         .operator()
@@ -57,63 +57,63 @@ final class Scripts {
             OperationKind.FULL_BACKUP,
             epoch -> {
               steps.step("plan", () -> known(steps, volume));
-              return steps.carryOut(
-                  steps.order("s0", "full-backup", epoch, work), WorkResult.BackedUp.class);
+              return steps.execute(
+                  steps.request("s0", "full-backup", epoch, work), WorkResult.BackedUp.class);
             });
   }
 
-  private static ProtectionRecord known(Execution steps, String volume)
-      throws IOException, RefusedException, InterruptedException {
+  private static VolumeRecord known(Execution steps, String volume)
+      throws IOException, BackstayException, InterruptedException {
     return record(steps, volume)
-        .orElseThrow(() -> new RefusedException(RefusalCode.UNKNOWN_VOLUME, "no " + volume));
+        .orElseThrow(() -> new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no " + volume));
   }
 
-  private static Optional<ProtectionRecord> record(Execution steps, String volume)
-      throws IOException, RefusedException, InterruptedException {
+  private static Optional<VolumeRecord> record(Execution steps, String volume)
+      throws IOException, BackstayException, InterruptedException {
     Reply.CatalogRecords records =
         steps.ask("c0", new Command.ReadCatalog(), Reply.CatalogRecords.class);
-    for (Signed signed : records.protections()) {
-      ProtectionRecord record = Cbor.volume(signed);
+    for (SignedContent signed : records.volumeRecords()) {
+      VolumeRecord record = Cbor.decodeVolumeRecord(signed);
       if (record.volume().equals(volume)) return Optional.of(record);
     }
     return Optional.empty();
   }
 
   private static boolean knows(Execution steps, String server, String volume)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     return steps.ask(server, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
-        .anyMatch(facts -> facts.volume().equals(volume) && !facts.state().equals("CLEAR"));
+        .anyMatch(info -> info.volume().equals(volume) && !info.state().equals("CLEAR"));
   }
 
-  private record AddPlan(ProtectionRecord record, List<String> servers, boolean begun) {}
+  private record AddPlan(VolumeRecord record, List<String> servers, boolean begun) {}
 
   StoredRun.Script addVolume(SourceVolume source) {
     return steps -> steps.reserved(OperationKind.ADD_VOLUME, epoch -> added(steps, source, epoch));
   }
 
   private AddPlan added(Execution steps, SourceVolume source, long epoch)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     AddPlan plan = steps.step("plan", () -> planned(steps, source));
     List<String> taken = new ArrayList<>();
     try {
-      Signed signed =
+      SignedContent signed =
           steps
               .step(
                   "write the record",
                   () ->
                       steps.ask(
                           "c0",
-                          new Command.WriteProtection(epoch, plan.record()),
+                          new Command.WriteVolumeRecord(epoch, plan.record()),
                           Reply.SignedRecord.class))
               .record();
       for (String server : plan.servers()) {
-        steps.carryOut(
-            steps.order(server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
+        steps.execute(
+            steps.request(server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
             WorkResult.VolumeAdded.class);
         taken.add(server);
       }
-    } catch (RefusedException e) {
-      if (!plan.begun() && e.refusal().code() != RefusalCode.SUPERSEDED)
+    } catch (BackstayException e) {
+      if (!plan.begun() && e.error().code() != ErrorCode.SUPERSEDED)
         undo(steps, source.name(), taken, epoch);
       throw e;
     } catch (StoredRun.CancelledException e) {
@@ -124,16 +124,16 @@ final class Scripts {
   }
 
   private static AddPlan planned(Execution steps, SourceVolume source)
-      throws IOException, RefusedException, InterruptedException {
-    Optional<ProtectionRecord> existing = record(steps, source.name());
+      throws IOException, BackstayException, InterruptedException {
+    Optional<VolumeRecord> existing = record(steps, source.name());
     List<String> servers = new ArrayList<>();
     for (String server : List.of("s0", "a0")) {
       if (existing.isEmpty() || !knows(steps, server, source.name())) servers.add(server);
     }
     if (servers.isEmpty())
-      throw new RefusedException(RefusalCode.ALREADY_EXISTS, "there is " + source.name());
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+      throw new BackstayException(ErrorCode.ALREADY_EXISTS, "there is " + source.name());
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume(source.name())
             .kind(VolumeKind.PLAIN)
@@ -147,15 +147,15 @@ final class Scripts {
   }
 
   private static void undo(Execution steps, String volume, List<String> taken, long epoch)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     Work work = new Work.ClearVolume(Optional.empty());
     for (String server : taken.reversed())
       steps.detachedOrder(
-          steps.order(server, "undo-add-volume/" + server, epoch, work),
+          steps.request(server, "undo-add-volume/" + server, epoch, work),
           WorkResult.VolumeCleared.class);
     steps.detached(
         "undo the record",
-        () -> steps.ask("c0", new Command.RemoveProtection(epoch, volume), Reply.Done.class));
+        () -> steps.ask("c0", new Command.RemoveVolumeRecord(epoch, volume), Reply.Done.class));
   }
 
   StoredRun.Script clearVolume(String volume) {
@@ -166,19 +166,19 @@ final class Scripts {
               Work work = new Work.ClearVolume(Optional.of(grant(steps, "clear-volume", "")));
               List<String> servers = steps.step("plan", () -> knowing(steps, volume));
               for (String server : servers)
-                steps.carryOut(
-                    steps.order(server, "clear-volume/" + server, epoch, work),
+                steps.execute(
+                    steps.request(server, "clear-volume/" + server, epoch, work),
                     WorkResult.VolumeCleared.class);
               return steps.step(
                   "remove the record",
                   () ->
                       steps.ask(
-                          "c0", new Command.RemoveProtection(epoch, volume), Reply.Done.class));
+                          "c0", new Command.RemoveVolumeRecord(epoch, volume), Reply.Done.class));
             });
   }
 
   private static List<String> knowing(Execution steps, String volume)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     List<String> servers = new ArrayList<>();
     for (String server : List.of("a0", "s0")) {
       if (knows(steps, server, volume)) servers.add(server);
@@ -191,10 +191,10 @@ final class Scripts {
         steps.reserved(
             OperationKind.DELETE_POINT,
             epoch -> {
-              Signed grant = grant(steps, "delete-point", Long.toString(gid));
+              SignedContent grant = grant(steps, "delete-point", Long.toString(gid));
               Work work = new Work.DeletePoint(gid, Optional.of(grant));
-              return steps.carryOut(
-                  steps.order("a0", "delete-point", epoch, work), WorkResult.PointDeleted.class);
+              return steps.execute(
+                  steps.request("a0", "delete-point", epoch, work), WorkResult.PointDeleted.class);
             });
   }
 
@@ -206,17 +206,17 @@ final class Scripts {
       long gid,
       SimulatedServer onto,
       String path,
-      Work.Overwrite overwrite,
+      Work.OverwriteMode overwrite,
       long bytesPerSecondMax) {
-    Optional<Work.Receiver> receiver =
+    Optional<Work.RestoreReceiver> receiver =
         onto.equals(group.archive())
             ? Optional.empty()
-            : Optional.of(new Work.Receiver(onto.name(), onto.address()));
+            : Optional.of(new Work.RestoreReceiver(onto.name(), onto.address()));
     String node = onto.node().name();
     return steps -> {
-      Optional<Signed> grant =
-          overwrite == Work.Overwrite.OVERWRITE
-              ? Optional.of(grant(steps, "restore", PathPermission.place(node, path)))
+      Optional<SignedContent> grant =
+          overwrite == Work.OverwriteMode.OVERWRITE
+              ? Optional.of(grant(steps, "restore", PathPermission.hostPath(node, path)))
               : Optional.empty();
       Work work = new Work.Restore(gid, node, receiver, path, overwrite, bytesPerSecondMax, grant);
       return steps.holding(

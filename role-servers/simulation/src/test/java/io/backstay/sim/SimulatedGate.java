@@ -1,6 +1,6 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Gate;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Optional;
@@ -9,7 +9,7 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * The timed wait of a {@link SeededScheduler}. All timed waits of simulated code use this class.
  */
-final class SimulatedGate implements Gate {
+final class SimulatedGate implements WakeSignal {
   /** Longer waits never end. */
   private static final Duration FOREVER = Duration.ofDays(3650);
 
@@ -37,7 +37,7 @@ final class SimulatedGate implements Gate {
   }
 
   @Override
-  public void open() {
+  public void signal() {
     opened = true;
     waiters.removeIf(waiter -> waiter.over || waiter.thread.process().isDead());
     if (!waiters.isEmpty()) waiters.poll().wake();

@@ -3,25 +3,25 @@ package io.backstay.sim;
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.PooledArchive;
 import io.backstay.catalog.CatalogService;
-import io.backstay.model.OnLogFull;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.MemoryDoor;
+import io.backstay.nbd.MemoryEndpoint;
 import io.backstay.proxy.ProxyService;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
-import io.backstay.server.GroupAuthority;
+import io.backstay.seam.Env;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.GroupKeys;
+import io.backstay.server.GroupVerifier;
 import io.backstay.server.HelloHandshake;
-import io.backstay.server.PathUses;
-import io.backstay.server.RemoteServers;
-import io.backstay.server.RoleParts;
+import io.backstay.server.PathClaimRegistry;
+import io.backstay.server.RemoteServerClient;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
-import io.backstay.space.ReservedDirectory;
+import io.backstay.server.ServerContext;
+import io.backstay.space.ReserveBackedDirectory;
 import io.backstay.storage.StorageService;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.twin.MemoryDisk;
@@ -78,7 +78,7 @@ public final class SimulatedGroup {
           128 << 10,
           Duration.ofSeconds(3),
           LogSettings.CUT_INTERVAL,
-          OnLogFull.OVERFLOW,
+          LogFullPolicy.OVERFLOW,
           128 << 10);
 
   private static final int MEASURED_ONE_OF = 10;
@@ -88,17 +88,17 @@ public final class SimulatedGroup {
   private final RandomGenerator random;
   private final GroupKeys keys;
   private final SimulatedProcess world = new SimulatedProcess("world");
-  private final Time worldTime;
+  private final Env worldTime;
   private final MemoryWire wire;
   private final Witness witness;
   private final BiConsumer<String, String> beforeDisk;
-  private RemoteServers operators;
+  private RemoteServerClient operators;
   private Consumer<String> onBegin = server -> {};
-  private final ServerConfig.Transfers transfers;
+  private final ServerConfig.TransferLimits transfers;
   private final MemoryDisk clients = new MemoryDisk();
   private final List<SimulatedNode> nodes = new ArrayList<>();
   private final List<SimulatedServer> servers = new ArrayList<>();
-  private final Map<String, MemoryDoor> doors = new HashMap<>();
+  private final Map<String, MemoryEndpoint> endpoints = new HashMap<>();
 
   /** Whether the group's volumes have logs. If so, its archives also serve exports. */
   private final boolean logged;
@@ -121,7 +121,7 @@ public final class SimulatedGroup {
     this.wire = new MemoryWire(worldTime);
     this.logged = seats.stream().anyMatch(seat -> seat.role() == Role.PROXY);
     this.transfers =
-        new ServerConfig.Transfers(
+        new ServerConfig.TransferLimits(
             logged ? BUFFERS_LOGGED : BUFFERS,
             RANGE_BYTES << random.nextInt(3),
             5 << random.nextInt(7),
@@ -157,51 +157,51 @@ public final class SimulatedGroup {
     return switch (seat.role()) {
       case CATALOG -> catalogService(life);
       case STORAGE -> {
-        MemoryDoor door = new MemoryDoor();
-        doors.put(seat.name(), door);
+        MemoryEndpoint endpoint = new MemoryEndpoint();
+        endpoints.put(seat.name(), endpoint);
         yield new StorageService(
-            parts(seat.name(), life), life.mount().sharedMemories(), door, LOGS);
+            context(seat.name(), life), life.mount().sharedMemories(), endpoint, LOGS);
       }
-      case PROXY -> new ProxyService(parts(seat.name(), life), INTERVAL_BYTES_MAX);
+      case PROXY -> new ProxyService(context(seat.name(), life), INTERVAL_BYTES_MAX);
       case ARCHIVE -> {
-        MemoryDoor door = new MemoryDoor();
-        doors.put(seat.name(), door);
+        MemoryEndpoint endpoint = new MemoryEndpoint();
+        endpoints.put(seat.name(), endpoint);
         PooledArchive.Factory archive =
-            parts ->
+            context ->
                 logged
-                    ? new ArchiveService(parts, life.mount().sharedMemories(), door)
-                    : new ArchiveService(parts);
-        RoleParts parts = parts(seat.name(), life);
+                    ? new ArchiveService(context, life.mount().sharedMemories(), endpoint)
+                    : new ArchiveService(context);
+        ServerContext context = context(seat.name(), life);
         Optional<SimulatedPool> pool = server(seat.name()).node().pool();
-        yield pool.isPresent() ? pool.get().start(parts, archive) : archive.create(parts);
+        yield pool.isPresent() ? pool.get().start(context, archive) : archive.create(context);
       }
       default -> throw new IllegalArgumentException("no server is a " + seat.role());
     };
   }
 
   private static Directory state(SimulatedServer.Life life) throws IOException {
-    return ReservedDirectory.over(life.mount().directory(SimulatedNode.STATE), RESERVED_BYTES);
+    return ReserveBackedDirectory.wrap(life.mount().directory(SimulatedNode.STATE), RESERVED_BYTES);
   }
 
   private RoleService catalogService(SimulatedServer.Life life) throws IOException {
     return new CatalogService(
-        GroupKeys.GROUP, state(life), keys.catalog()::sign, life.time(), new SimpleMeterRegistry());
+        GroupKeys.GROUP, state(life), keys.catalog()::sign, life.env(), new SimpleMeterRegistry());
   }
 
-  private RoleParts parts(String name, SimulatedServer.Life life) throws IOException {
+  private ServerContext context(String name, SimulatedServer.Life life) throws IOException {
     SimulatedServer server = server(name);
-    return new RoleParts(
+    return new ServerContext(
         config(server),
         "simulation",
         state(life),
         life.mount().devices(),
-        life.time(),
+        life.env(),
         new GroupDialer(
-            life.network(), new HelloHandshake(GroupKeys.GROUP, name, "simulation", life.time())),
+            life.network(), new HelloHandshake(GroupKeys.GROUP, name, "simulation", life.env())),
         remote(server.self(), life),
         keys.records(),
-        new GroupAuthority(keys.authority(), name, server.node().name(), life.time()),
-        new PathUses(
+        new GroupVerifier(keys.authority(), name, server.node().name(), life.env()),
+        new PathClaimRegistry(
             life.mount().directory("/machine"),
             life.mount().devices(),
             config(server),
@@ -254,7 +254,7 @@ public final class SimulatedGroup {
     return world;
   }
 
-  public Time worldTime() {
+  public Env worldTime() {
     return worldTime;
   }
 
@@ -284,7 +284,7 @@ public final class SimulatedGroup {
    */
   public Optional<Export> export(SimulatedServer server, String name) {
     if (!server.isServing()) return Optional.empty();
-    return Optional.ofNullable(doors.get(server.name()).export(name));
+    return Optional.ofNullable(endpoints.get(server.name()).export(name));
   }
 
   public SimulatedServer catalog() {
@@ -304,41 +304,41 @@ public final class SimulatedGroup {
   }
 
   /** The servers as seen by another server, which has a copy of the catalog on its own disk. */
-  private RemoteServers remote(Peer self, SimulatedServer.Life life) throws IOException {
+  private RemoteServerClient remote(Peer self, SimulatedServer.Life life) throws IOException {
     GroupDialer dialer =
         new GroupDialer(
             life.network(),
-            new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", life.time()));
-    return new RemoteServers(
+            new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", life.env()));
+    return new RemoteServerClient(
         GroupKeys.GROUP,
         catalog().address(),
         dialer,
         keys.records(),
         life.mount().directory("/known"),
-        life.time());
+        life.env());
   }
 
   /** The servers as seen by a client with this name, which has a copy of the catalog. */
-  public RemoteServers remote(Peer self, MemoryNetwork network, Time time) {
+  public RemoteServerClient remote(Peer self, MemoryNetwork network, Env env) {
     GroupDialer dialer =
         new GroupDialer(
-            network, new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", time));
+            network, new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", env));
     MemoryDisk.Mount mount = clients.mount(self.name());
     try {
-      return new RemoteServers(
+      return new RemoteServerClient(
           GroupKeys.GROUP,
           catalog().address(),
           dialer,
           keys.records(),
-          mount.directory("/" + self.role().word()),
-          time);
+          mount.directory("/" + self.role().externalName()),
+          env);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
   /** The servers as seen by an operator. */
-  public RemoteServers operators() {
+  public RemoteServerClient operators() {
     return operators;
   }
 
@@ -355,7 +355,7 @@ public final class SimulatedGroup {
     }
   }
 
-  private static boolean isEntered(RemoteServers remote, ServerRecord record)
+  private static boolean isEntered(RemoteServerClient remote, ServerRecord record)
       throws InterruptedException {
     try {
       Reply reply = remote.call("c0", new Command.WriteServer(record, 0));

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Devices;
+import io.backstay.seam.DeviceProvider;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
@@ -20,13 +20,13 @@ public final class SimulatedNode {
   public static final String STATE = "/state";
 
   /** Accesses the disk without faults, time or trace. */
-  public interface Look<T> {
+  public interface Poll<T> {
     T at(MemoryDisk.Mount mount) throws IOException;
   }
 
   private final String name;
   private final MemoryDisk disk;
-  private final ByteBuffer scratch = BufferPool.aligned(ModelImage.RANGE_BYTES);
+  private final ByteBuffer scratch = BufferPool.allocateAligned(ModelImage.RANGE_BYTES);
   private final List<SimulatedServer> servers = new ArrayList<>();
   private MemoryDisk.Mount omniscient;
   private Optional<SimulatedPool> pool = Optional.empty();
@@ -107,11 +107,11 @@ public final class SimulatedNode {
     for (String made : List.of("/dev", "/restore")) disk.mount("mkdir").directory(made);
   }
 
-  public <T> T look(Look<T> look) throws IOException {
+  public <T> T poll(Poll<T> poll) throws IOException {
     looking = true;
     disk.faultsAct(false);
     try {
-      return look.at(omniscient);
+      return poll.at(omniscient);
     } finally {
       disk.faultsAct(true);
       looking = false;
@@ -120,7 +120,7 @@ public final class SimulatedNode {
 
   /** Names in a directory below the state directory; empty if the directory does not exist. */
   public List<String> list(String... path) throws IOException {
-    return look(mount -> {
+    return poll(mount -> {
       Optional<Directory> directory = directory(mount, path);
       return directory.isPresent() ? directory.get().list() : List.of();
     });
@@ -130,7 +130,7 @@ public final class SimulatedNode {
       throws IOException {
     Directory at = mount.directory(STATE);
     for (String name : path) {
-      if (!at.has(name)) return Optional.empty();
+      if (!at.exists(name)) return Optional.empty();
       at = at.child(name);
     }
     return Optional.of(at);
@@ -138,7 +138,7 @@ public final class SimulatedNode {
 
   /** A server's metadata file, if it exists. */
   public Optional<JsonNode> metadata(String file, String... path) throws IOException {
-    return look(mount -> {
+    return poll(mount -> {
       Optional<Directory> directory = directory(mount, path);
       return directory.isPresent()
           ? new MetadataFile<>(directory.get(), file, JsonNode.class).load()
@@ -170,12 +170,12 @@ public final class SimulatedNode {
 
   /** Size of a file or device; 0 if it does not exist. */
   public long sizeBytes(String path) throws IOException {
-    return look(mount -> mount.devices().examine(path).sizeBytes());
+    return poll(mount -> mount.devices().examine(path).sizeBytes());
   }
 
   /** The data of a file or device, at most {@code lengthBytes}. */
   public byte[] read(String path, long offset, int lengthBytes) throws IOException {
-    return look(mount -> {
+    return poll(mount -> {
       try (BlockDevice device = mount.devices().openReadOnly(path)) {
         int length = (int) Math.max(0, Math.min(lengthBytes, device.sizeBytes() - offset));
         int aligned = length + device.alignmentBytes() - 1 & -device.alignmentBytes();
@@ -200,7 +200,7 @@ public final class SimulatedNode {
   }
 
   void write(String path, long offset, byte[] bytes) throws IOException {
-    look(mount -> {
+    poll(mount -> {
       try (BlockDevice device = mount.devices().openWritable(path)) {
         device.write(offset, scratch.clear().put(bytes).flip());
         device.flush();
@@ -213,8 +213,8 @@ public final class SimulatedNode {
   public void make(String path, boolean blockDevice, long sizeBytes) throws IOException {
     if (blockDevice) disk.addBlockDevice(path, sizeBytes);
     else
-      look(mount -> {
-        Devices devices = mount.devices();
+      poll(mount -> {
+        DeviceProvider devices = mount.devices();
         devices.create(path, sizeBytes).close();
         return devices;
       });

@@ -1,20 +1,20 @@
 package io.backstay.sim;
 
 import io.backstay.archive.PooledArchive;
-import io.backstay.model.PoolScheme;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErasureScheme;
 import io.backstay.pool.Pool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.server.GroupKeys;
-import io.backstay.server.RoleParts;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
+import io.backstay.server.ServerContext;
 import io.backstay.twin.JavaErasureCode;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryMounts;
-import io.backstay.wire.PoolFacts;
+import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.time.Duration;
@@ -47,19 +47,19 @@ public final class SimulatedPool {
   private static final Duration ILL_MAX = Duration.ofMinutes(1);
 
   private enum Ill {
-    AWAY,
+    UNREACHABLE,
     LOST,
     ERRORS,
     HANGS,
     ROTS,
     FULL,
     /** The weak disks and one more are away, so the archive must stop and wait. */
-    TOO_MANY_AWAY
+    TOO_MANY_UNREACHABLE
   }
 
   private final SimulatedServer server;
   private final RandomGenerator random;
-  private final PoolScheme scheme;
+  private final ErasureScheme scheme;
   private final MemoryMounts mounts = new MemoryMounts();
 
   /** Also those that are away. */
@@ -84,8 +84,8 @@ public final class SimulatedPool {
       SimulatedServer server, RandomGenerator random, BiConsumer<String, String> beforeDisk) {
     this.server = server;
     this.random = random;
-    this.scheme = PoolScheme.parse(SCHEMES.get(random.nextInt(SCHEMES.size())));
-    for (int i = 0; i < scheme.shards(); i++) mountBlank("/d" + i);
+    this.scheme = ErasureScheme.parse(SCHEMES.get(random.nextInt(SCHEMES.size())));
+    for (int i = 0; i < scheme.shardCount(); i++) mountBlank("/d" + i);
     mounts.beforeEachOperation((path, operation) -> {
       if (looking) return;
       beforeDisk.accept(server.node().name(), operation + " on " + path);
@@ -97,57 +97,59 @@ public final class SimulatedPool {
     disks.put(path, mounts.mount(path));
   }
 
-  ServerConfig.Disks config() {
-    return new ServerConfig.Disks(scheme, List.copyOf(disks.keySet()));
+  ServerConfig.PoolDisks config() {
+    return new ServerConfig.PoolDisks(scheme, List.copyOf(disks.keySet()));
   }
 
   /** The role of a new process. */
-  RoleService start(RoleParts parts, PooledArchive.Factory archive) throws IOException {
-    Time time = parts.time();
-    if (!created) create(time);
+  RoleService start(ServerContext context, PooledArchive.Factory archive) throws IOException {
+    Env env = context.env();
+    if (!created) create(env);
     PooledArchive pooled =
         new PooledArchive(
-            slothful(parts),
+            slothful(context),
             mounts,
             new JavaErasureCode(scheme),
-            open -> archive.create(parts.inPool(Mirrored.over(open.data(), server.node()))),
+            open ->
+                archive.create(
+                    context.withPoolRoot(Mirrored.over(open.dataDirectory(), server.node()))),
             _ -> {
               server.die();
               SeededScheduler.parkForever();
             });
-    time.fork("attendant", () -> attend(poolOf(pooled), time));
+    env.fork("attendant", () -> attend(poolOf(pooled), env));
     return pooled;
   }
 
-  private void create(Time time) throws IOException {
+  private void create(Env env) throws IOException {
     try {
-      Pool.create(Pool.Settings.of(config(), GroupKeys.GROUP, server.name()), mounts, time);
+      Pool.create(Pool.Settings.of(config(), GroupKeys.GROUP, server.name()), mounts, env);
       created = true;
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new AssertionError(e);
     }
   }
 
-  private static RoleParts slothful(RoleParts parts) {
-    Time time =
-        new OtherTime(parts.time()) {
+  private static ServerContext slothful(ServerContext context) {
+    Env env =
+        new ForwardingEnv(context.env()) {
           @Override
           public void sleep(Duration duration) throws InterruptedException {
             super.sleep(duration.multipliedBy(SLOTH));
           }
         };
-    return new RoleParts(
-        parts.config(),
-        parts.release(),
-        parts.directory(),
-        parts.devices(),
-        time,
-        parts.dialer(),
-        parts.servers(),
-        parts.records(),
-        parts.grants(),
-        parts.uses(),
-        parts.pool());
+    return new ServerContext(
+        context.config(),
+        context.release(),
+        context.directory(),
+        context.devices(),
+        env,
+        context.dialer(),
+        context.servers(),
+        context.recordVerifier(),
+        context.grantVerifier(),
+        context.pathClaims(),
+        context.bufferPool());
   }
 
   private static Pool poolOf(PooledArchive archive) {
@@ -161,14 +163,14 @@ public final class SimulatedPool {
   }
 
   /** Replaces lost disks as an operator would, and finds out when the pool has recovered. */
-  private void attend(Pool pool, Time time) {
+  private void attend(Pool pool, Env env) {
     try {
       while (true) {
-        time.sleep(Duration.ofSeconds(random.nextInt(1, 30)));
+        env.sleep(Duration.ofSeconds(random.nextInt(1, 30)));
         try {
           replace(pool);
           scrub(pool);
-        } catch (RefusedException | IOException e) {
+        } catch (BackstayException | IOException e) {
           LoggerFactory.getLogger(SimulatedPool.class)
               .info("the attendant tries again: {}", e.toString());
         }
@@ -178,21 +180,24 @@ public final class SimulatedPool {
     }
   }
 
-  private void replace(Pool pool) throws RefusedException, IOException {
+  private void replace(Pool pool) throws BackstayException, IOException {
     // A pool that is being opened lists no disks, which does not mean that they were given up.
-    if (pool.facts().disks().isEmpty()) return;
+    if (pool.info().disks().isEmpty()) return;
     // Half of the disks or fewer cannot know that the others have not gone on alone (rule Q15).
-    Pool.Loss loss = scheme.data() <= scheme.parity() ? Pool.Loss.ACCEPTED : Pool.Loss.REFUSED;
+    Pool.DataLossPolicy lossPolicy =
+        scheme.data() <= scheme.parity()
+            ? Pool.DataLossPolicy.ACCEPTED
+            : Pool.DataLossPolicy.REFUSED;
     for (String path : List.copyOf(lost)) {
-      if (pool.facts().disks().stream().anyMatch(disk -> disk.path().equals(path)))
-        pool.fail(path, loss);
+      if (pool.info().disks().stream().anyMatch(disk -> disk.path().equals(path)))
+        pool.failDisk(path, lossPolicy);
       lost.remove(path);
       blank.add(path);
       mountBlank(path);
     }
     for (String path : List.copyOf(blank)) {
-      pool.init(path);
-      pool.add(path);
+      pool.initDisk(path);
+      pool.addDisk(path);
       blank.remove(path);
     }
   }
@@ -200,8 +205,8 @@ public final class SimulatedPool {
   private void scrub(Pool pool) throws IOException {
     int before = faults;
     if (before == faultsRepaired || !isHealthy(pool)) return;
-    for (var next = Optional.of(Pool.Cursor.START); next.isPresent(); ) {
-      Pool.Scrubbed step = pool.scrub(next.get());
+    for (var next = Optional.of(Pool.ScrubCursor.START); next.isPresent(); ) {
+      Pool.ScrubStepResult step = pool.scrub(next.get());
       if (step.lostStripes() > 0 && before == faults)
         throw new Violation("Q17", "the pool has lost stripes at " + next.get());
       next = step.next();
@@ -210,51 +215,51 @@ public final class SimulatedPool {
   }
 
   private boolean isHealthy(Pool pool) {
-    PoolFacts facts = pool.facts();
+    PoolInfo info = pool.info();
     return ills.isEmpty()
         && lost.isEmpty()
         && blank.isEmpty()
-        && facts.state() == PoolFacts.State.HEALTHY
-        && facts.repair().queuedFiles() == 0;
+        && info.state() == PoolInfo.State.HEALTHY
+        && info.repair().queuedFiles() == 0;
   }
 
   /** Injects a fault into one of the weak disks. */
   void befall(GroupFaults group) throws IOException {
-    if (!created || ills.containsValue(Ill.TOO_MANY_AWAY)) return;
+    if (!created || ills.containsValue(Ill.TOO_MANY_UNREACHABLE)) return;
     List<String> paths = new ArrayList<>(disks.keySet());
     Collections.shuffle(paths, random);
     if (faults == faultsRepaired) weak = List.copyOf(paths.subList(0, scheme.parity()));
     String path = group.any(weak);
     Ill ill = group.any(List.of(Ill.values()));
     if (ills.containsKey(path) || lost.contains(path) || blank.contains(path)) return;
-    if (ill == Ill.TOO_MANY_AWAY && !(lost.isEmpty() && blank.isEmpty())) return;
+    if (ill == Ill.TOO_MANY_UNREACHABLE && !(lost.isEmpty() && blank.isEmpty())) return;
     faults++;
     group.ill(Fault.POOL_DISK, server.node(), path + " " + ill, ILL_MAX, () -> ills.put(path, ill));
     switch (ill) {
-      case AWAY -> mounts.unplug(path);
+      case UNREACHABLE -> mounts.unplug(path);
       case LOST -> {
         mounts.unplug(path);
         lost.add(path);
       }
-      case TOO_MANY_AWAY -> {
+      case TOO_MANY_UNREACHABLE -> {
         paths.removeAll(weak);
         mounts.unplug(paths.getFirst());
         weak.forEach(mounts::unplug);
       }
-      case ROTS -> look(path, this::rot);
-      case FULL -> look(path, this::fill);
+      case ROTS -> poll(path, this::rot);
+      case FULL -> poll(path, this::fill);
       case ERRORS, HANGS -> {}
     }
   }
 
-  private interface Look {
+  private interface Poll {
     void at(MemoryDisk disk, Directory top) throws IOException;
   }
 
-  private void look(String path, Look look) throws IOException {
+  private void poll(String path, Poll poll) throws IOException {
     looking = true;
     try {
-      look.at(disks.get(path), disks.get(path).directory(MemoryMounts.DIRECTORY));
+      poll.at(disks.get(path), disks.get(path).directory(MemoryMounts.DIRECTORY));
     } finally {
       looking = false;
     }
@@ -291,7 +296,7 @@ public final class SimulatedPool {
       MemoryMounts.fail(new IOException(path + ": Input/output error"));
     try {
       while (ills.get(path) == Ill.HANGS)
-        server.life().orElseThrow().time().sleep(Duration.ofSeconds(5));
+        server.life().orElseThrow().env().sleep(Duration.ofSeconds(5));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

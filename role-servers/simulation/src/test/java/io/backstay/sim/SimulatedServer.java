@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Time;
-import io.backstay.server.Conversations;
+import io.backstay.seam.Env;
+import io.backstay.server.ConnectionAcceptor;
 import io.backstay.server.GroupKeys;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.RoleService;
@@ -10,7 +10,7 @@ import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Stability;
+import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -28,7 +28,7 @@ public final class SimulatedServer {
 
   /** The objects of one process, which die with it. */
   public record Life(
-      SimulatedProcess process, MemoryDisk.Mount mount, MemoryNetwork network, Time time) {}
+      SimulatedProcess process, MemoryDisk.Mount mount, MemoryNetwork network, Env env) {}
 
   private final SimulatedGroup group;
   private final SimulatedNode node;
@@ -108,22 +108,22 @@ public final class SimulatedServer {
     life = Optional.of(begun);
     group.begins(this);
     stopping = false;
-    begun.time().fork("main", () -> main(begun));
+    begun.env().fork("main", () -> main(begun));
   }
 
   private void main(Life mine) {
     try {
       RoleService role = make.service(mine);
       MeterRegistry metrics = new SimpleMeterRegistry();
-      if (group.measures()) role.measure(metrics);
+      if (group.measures()) role.registerMetrics(metrics);
       role.start();
       failedStart = Optional.empty();
       Network network = new TappedNetwork(name(), mine.network(), group.witness());
       Network.Listener listener = network.listen(address());
       service = Optional.of(role);
       servesSinceNanos = group.scheduler().nanos();
-      HelloHandshake hello = new HelloHandshake(GroupKeys.GROUP, name(), "simulation", mine.time());
-      new Conversations(listener, hello, role, () -> facts(mine), metrics, mine.time()).start();
+      HelloHandshake hello = new HelloHandshake(GroupKeys.GROUP, name(), "simulation", mine.env());
+      new ConnectionAcceptor(listener, hello, role, () -> info(mine), metrics, mine.env()).start();
     } catch (IOException e) {
       failedStart = Optional.of(e.toString());
       group.say(name() + " cannot start: " + e.getMessage());
@@ -134,20 +134,20 @@ public final class SimulatedServer {
     }
   }
 
-  private Reply.ServerFacts facts(Life mine) {
-    return new Reply.ServerFacts(
+  private Reply.ServerInfo info(Life mine) {
+    return new Reply.ServerInfo(
         name(),
         self.role(),
         node.name(),
         GroupKeys.GROUP,
         lives,
-        mine.time().now(),
+        mine.env().now(),
         "simulation",
         Instant.MAX,
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        Stability.UNKNOWN,
+        StabilityInfo.UNKNOWN,
         Optional.empty());
   }
 
@@ -188,7 +188,7 @@ public final class SimulatedServer {
     RoleService role = service.get();
     Life ending = life.orElseThrow();
     ending
-        .time()
+        .env()
         .fork(
             "stop",
             () -> {

@@ -1,14 +1,14 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /** The time of one process in a simulation. */
-public final class SimulatedTime implements Time {
+public final class SimulatedTime implements Env {
   /** The start time of every simulation. */
   public static final Instant BEGIN = Instant.parse("2026-03-01T00:00:00Z");
 
@@ -34,7 +34,7 @@ public final class SimulatedTime implements Time {
   }
 
   @Override
-  public long nanos() {
+  public long nanoTime() {
     return scheduler.nanos();
   }
 
@@ -44,7 +44,7 @@ public final class SimulatedTime implements Time {
   }
 
   @Override
-  public Gate gate() {
+  public WakeSignal newSignal() {
     return new SimulatedGate(scheduler);
   }
 

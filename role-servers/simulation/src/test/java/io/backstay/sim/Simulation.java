@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.WorkResult;
 import io.backstay.server.GroupKeys;
 import java.io.IOException;
@@ -27,7 +27,7 @@ import java.util.random.RandomGenerator;
 final class Simulation {
   private static final GroupKeys KEYS = new GroupKeys();
   private static final long STEPS_MAX = 3_000_000;
-  private static final long LOOK_EVERY_STEPS = 2_000;
+  private static final long POLL_INTERVAL_STEPS = 2_000;
   private static final Duration ENDS_WITHIN = Duration.ofHours(3);
 
   /** The result of a simulation. */
@@ -151,7 +151,7 @@ final class Simulation {
           throw new Violation("9", "nothing can happen any more\n" + scheduler.stacks());
         if (!expectations.violations().isEmpty()) throw expectations.violations().getFirst();
         if (!scheduler.escaped().isEmpty()) throw scheduler.escaped().getFirst();
-        if (scheduler.steps() % LOOK_EVERY_STEPS == 0) inspection.archive();
+        if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) inspection.archive();
         DirectMemory.keepFree();
         if (scheduler.steps() > STEPS_MAX) throw new Violation("9", "it has no end");
       }
@@ -222,9 +222,8 @@ final class Simulation {
       int runs = 2 + random.nextInt(4);
       acting.add(fork("user", () -> users.act(runs)));
     }
-    Duration patience = Duration.ofHours(6);
-    await(
-        "the users' runs", patience, () -> acting.stream().noneMatch(Thread::isAlive), chaos::end);
+    Duration timeout = Duration.ofHours(6);
+    await("the users' runs", timeout, () -> acting.stream().noneMatch(Thread::isAlive), chaos::end);
     chaos.end();
     faults.heal();
     await(
@@ -349,8 +348,8 @@ final class Simulation {
   }
 
   private static boolean isUnknown(StoredRun run) {
-    return run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == RefusalCode.UNKNOWN_VOLUME;
+    return run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+        && error.code() == ErrorCode.UNKNOWN_VOLUME;
   }
 
   private static void mustBeDone(StoredRun run, VolumeModel volume, long gid) {

@@ -1,12 +1,12 @@
 package io.backstay.sim;
 
-import io.backstay.model.Refusal;
+import io.backstay.model.ErrorInfo;
 
 /** How a run ended. */
 public sealed interface SimulationResult {
   record Done(Object result) implements SimulationResult {}
 
-  record Refused(Refusal refusal) implements SimulationResult {}
+  record Refused(ErrorInfo error) implements SimulationResult {}
 
   record Cancelled() implements SimulationResult {}
 

@@ -74,7 +74,7 @@ final class SourceVolume {
 
   /** To be called whenever the change stamp may be different: after changes and restarts. */
   void noteEvidence() throws IOException {
-    byEvidence.put(node.look(mount -> mount.devices().changeStamp(path)).evidence(), now());
+    byEvidence.put(node.poll(mount -> mount.devices().changeStamp(path)).evidence(), now());
   }
 
   /** The data of the source when it had this change stamp. */

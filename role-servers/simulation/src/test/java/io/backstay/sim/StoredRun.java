@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusedException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -10,7 +10,7 @@ import java.util.Optional;
 public final class StoredRun {
   /** The steps of a run. They are deterministic except for the results of the steps. */
   public interface Script {
-    Object run(Execution steps) throws RefusedException, CancelledException, InterruptedException;
+    Object run(Execution steps) throws BackstayException, CancelledException, InterruptedException;
   }
 
   /** Thrown when the run stops because it was cancelled. */
@@ -109,7 +109,7 @@ public final class StoredRun {
     if (outcome.isPresent()) return;
     outcome = Optional.of(how);
     endedNanos = nanos;
-    closed.open();
+    closed.signal();
   }
 
   /** Only one thread may wait. */

@@ -68,8 +68,8 @@ record TappedNetwork(String server, Network network, Witness witness) implements
 
     @Override
     public void send(Frame frame) throws IOException, InterruptedException {
-      if (frame.message() instanceof Message.Answer answer && asked.isPresent())
-        witness.answered(server, peer(), asked.get(), before, answer.reply());
+      if (frame.message() instanceof Message.Response response && asked.isPresent())
+        witness.answered(server, peer(), asked.get(), before, response.reply());
       if (opened.isPresent()) hear(opened.get(), frame.message());
       channel.send(frame);
     }

@@ -47,7 +47,7 @@ public final class Trace {
     Line line = new Line(nanos, who, what);
     last.add(line);
     if (last.size() > LINES_KEPT) last.remove();
-    listener.ifPresent(told -> told.accept(line.toString()));
+    listener.ifPresent(notified -> notified.accept(line.toString()));
   }
 
   public long hash() {

@@ -1,8 +1,8 @@
 package io.backstay.sim;
 
-import static io.backstay.model.Work.Overwrite.ONLY_EMPTY;
+import static io.backstay.model.Work.OverwriteMode.ONLY_EMPTY;
 
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -73,7 +73,9 @@ final class Users {
   private boolean isBusy(VolumeModel volume) {
     return engine.runs().stream()
         .anyMatch(run ->
-            run.isOpen() && run.volume().equals(volume.name()) && Exclusion.reserves(run.kind()));
+            run.isOpen()
+                && run.volume().equals(volume.name())
+                && ConcurrencyRules.needsReservation(run.kind()));
   }
 
   private VolumeModel anyVolume() {
@@ -146,12 +148,12 @@ final class Users {
             volume,
             gid,
             begun.target(),
-            random.nextBoolean() ? Work.Overwrite.OVERWRITE : ONLY_EMPTY)
+            random.nextBoolean() ? Work.OverwriteMode.OVERWRITE : ONLY_EMPTY)
         .await();
   }
 
   private StoredRun restore(
-      VolumeModel volume, long gid, Restoring target, Work.Overwrite overwrite) {
+      VolumeModel volume, long gid, Restoring target, Work.OverwriteMode overwrite) {
     inspection.pathUsed(target.onto().node(), target.path(), overwrite);
     return start(
         "restore",

@@ -1,8 +1,8 @@
 package io.backstay.sim;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.WorkResult;
 import java.io.IOException;
 import java.util.EnumSet;
@@ -35,10 +35,10 @@ final class Verdicts {
    * @param gid gid for a run on one point, otherwise -1
    */
   void check(StoredRun run, long gid) throws IOException {
-    expectations.count(run.kind().word() + " " + word(run.outcome().orElseThrow()));
+    expectations.count(run.kind().externalName() + " " + word(run.outcome().orElseThrow()));
     switch (run.outcome().orElseThrow()) {
       case SimulationResult.Done(Object result) -> done(run, result);
-      case SimulationResult.Refused(Refusal refusal) -> refused(run, gid, refusal);
+      case SimulationResult.Refused(ErrorInfo error) -> refused(run, gid, error);
       case SimulationResult.Cancelled cancelled -> {
         if (!run.cancelRequested())
           throw new Violation("9", run + " was cancelled without a request");
@@ -51,7 +51,7 @@ final class Verdicts {
   private static String word(SimulationResult outcome) {
     return switch (outcome) {
       case SimulationResult.Done done -> "done";
-      case SimulationResult.Refused(Refusal refusal) -> refusal.code().word();
+      case SimulationResult.Refused(ErrorInfo error) -> error.code().externalName();
       case SimulationResult.Cancelled cancelled -> "cancelled";
       case SimulationResult.Terminated terminated -> "terminated";
     };
@@ -73,58 +73,56 @@ final class Verdicts {
           "%s found nothing wrong with gid %d, of which a bit was flipped".formatted(run, gid));
   }
 
-  private void refused(StoredRun run, long gid, Refusal refusal) {
-    if (mayBe(run, gid).contains(refusal.code())) return;
+  private void refused(StoredRun run, long gid, ErrorInfo error) {
+    if (mayBe(run, gid).contains(error.code())) return;
     throw new Violation(
-        "9", "%s may not end as %s, may be %s".formatted(run, refusal, mayBe(run, gid)));
+        "9", "%s may not end as %s, may be %s".formatted(run, error, mayBe(run, gid)));
   }
 
-  private Set<RefusalCode> mayBe(StoredRun run, long gid) {
-    EnumSet<RefusalCode> may = EnumSet.noneOf(RefusalCode.class);
+  private Set<ErrorCode> mayBe(StoredRun run, long gid) {
+    EnumSet<ErrorCode> may = EnumSet.noneOf(ErrorCode.class);
     VolumeModel volume = expectations.volume(run.volume());
     boolean cleared = beside(run, OperationKind.CLEAR_VOLUME) || everZombies();
-    if (reserves(run.kind()) && anyBeside(run)) may.add(RefusalCode.ALREADY_RUNNING);
-    if (run.kind() != OperationKind.ADD_VOLUME && !isThere(run))
-      may.add(RefusalCode.UNKNOWN_VOLUME);
-    if (cleared) may.add(RefusalCode.UNKNOWN_VOLUME);
+    if (reserves(run.kind()) && anyBeside(run)) may.add(ErrorCode.ALREADY_RUNNING);
+    if (run.kind() != OperationKind.ADD_VOLUME && !isThere(run)) may.add(ErrorCode.UNKNOWN_VOLUME);
+    if (cleared) may.add(ErrorCode.UNKNOWN_VOLUME);
     if (everZombies()) {
       // Operations of a finished run may still be running when the next run starts.
-      may.add(RefusalCode.WRONG_STATE);
-      may.add(RefusalCode.HELD);
+      may.add(ErrorCode.WRONG_STATE);
+      may.add(ErrorCode.HELD);
     }
     switch (run.kind()) {
       case FULL_BACKUP -> {
         if (volume.source().changedBetween(run.beganNanos(), run.endedNanos()))
-          may.add(RefusalCode.SOURCE_CHANGED);
+          may.add(ErrorCode.SOURCE_CHANGED);
       }
       case RESTORE, VERIFY -> {
         if (volume.mayGo().contains(gid) || !wasThere(volume, gid, run))
-          may.add(RefusalCode.POINT_NOT_FOUND);
+          may.add(ErrorCode.POINT_NOT_FOUND);
         if (volume.rotten().contains(gid)) {
-          may.add(RefusalCode.CORRUPT);
-          if (run.kind() == OperationKind.VERIFY) may.add(RefusalCode.VERIFICATION_FAILED);
+          may.add(ErrorCode.CORRUPT);
+          if (run.kind() == OperationKind.VERIFY) may.add(ErrorCode.VERIFICATION_FAILED);
         }
-        if (cleared) may.add(RefusalCode.WRONG_STATE);
+        if (cleared) may.add(ErrorCode.WRONG_STATE);
         if (sharing.contains(run)) {
-          may.add(RefusalCode.NOT_EMPTY);
-          may.add(RefusalCode.IN_USE);
+          may.add(ErrorCode.NOT_EMPTY);
+          may.add(ErrorCode.IN_USE);
         }
       }
       case DELETE_POINT -> {
-        may.add(RefusalCode.NEWEST_POINT);
-        if (volume.mayGo().containsAll(volume.told().keySet())) may.add(RefusalCode.WRONG_STATE);
-        if (!wasThere(volume, gid, run) || othersDelete(volume))
-          may.add(RefusalCode.POINT_NOT_FOUND);
+        may.add(ErrorCode.NEWEST_POINT);
+        if (volume.mayGo().containsAll(volume.notified().keySet())) may.add(ErrorCode.WRONG_STATE);
+        if (!wasThere(volume, gid, run) || othersDelete(volume)) may.add(ErrorCode.POINT_NOT_FOUND);
         if (beside(run, OperationKind.RESTORE) || beside(run, OperationKind.VERIFY))
-          may.add(RefusalCode.HELD);
+          may.add(ErrorCode.HELD);
       }
       case CLEAR_VOLUME -> {
         if (beside(run, OperationKind.RESTORE) || beside(run, OperationKind.VERIFY)) {
-          may.add(RefusalCode.HELD);
-          may.add(RefusalCode.WRONG_STATE);
+          may.add(ErrorCode.HELD);
+          may.add(ErrorCode.WRONG_STATE);
         }
       }
-      case ADD_VOLUME -> may.add(RefusalCode.ALREADY_EXISTS);
+      case ADD_VOLUME -> may.add(ErrorCode.ALREADY_EXISTS);
       case HASH_BACKUP -> {}
     }
     boolean granted =
@@ -133,7 +131,7 @@ final class Verdicts {
     boolean late =
         chaos.counts().containsKey(Fault.CLOCK_JUMP)
             || run.endedNanos() - run.beganNanos() > 3_600_000_000_000L;
-    if (granted && late) may.add(RefusalCode.NOT_AUTHORISED);
+    if (granted && late) may.add(ErrorCode.NOT_AUTHORISED);
     return may;
   }
 
@@ -155,7 +153,7 @@ final class Verdicts {
   }
 
   private static boolean reserves(OperationKind kind) {
-    return io.backstay.model.Exclusion.reserves(kind);
+    return io.backstay.model.ConcurrencyRules.needsReservation(kind);
   }
 
   /** Whether workers or operations of finished runs may still be active. */

@@ -22,7 +22,7 @@ final class VolumeModel {
 
   private final SourceVolume source;
   private final TreeMap<Long, PointModel> points = new TreeMap<>();
-  private final TreeMap<Long, String> told = new TreeMap<>();
+  private final TreeMap<Long, String> notified = new TreeMap<>();
   private final Set<Long> mayGo = new TreeSet<>();
   private final Set<String> clears = new TreeSet<>();
   private final TreeMap<Long, Rot> rotten = new TreeMap<>();
@@ -50,8 +50,8 @@ final class VolumeModel {
   }
 
   /** Reported gids, with the operation that made each of them. */
-  TreeMap<Long, String> told() {
-    return told;
+  TreeMap<Long, String> notified() {
+    return notified;
   }
 
   /** Gids whose deletion was allowed. */

@@ -3,10 +3,10 @@ package io.backstay.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
-import io.backstay.proxy.ProxyVolume;
-import io.backstay.storage.StorageVolume;
+import io.backstay.proxy.ProxyVolumeMetadata;
+import io.backstay.storage.StorageVolumeMetadata;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,8 +57,11 @@ class StateMachinesDocumentTest {
             | ARCHIVED | archive: a backup is complete |
             """);
     for (StateTable<?> table :
-        List.of(StorageVolume.PLAIN, StorageVolume.LOGGED, ProxyVolume.TABLE, ArchiveVolume.TABLE))
-      append(out, table);
+        List.of(
+            StorageVolumeMetadata.PLAIN,
+            StorageVolumeMetadata.LOGGED,
+            ProxyVolumeMetadata.TABLE,
+            ArchiveVolume.TABLE)) append(out, table);
     appendExclusion(out);
     return out.toString();
   }
@@ -69,25 +72,26 @@ class StateMachinesDocumentTest {
         .append(table.role())
         .append("\n\n| state | possible operations | state afterwards |\n|---|---|---|\n");
     Map<String, List<String>> operations = new LinkedHashMap<>();
-    for (StateTable.Row<?> row : table.rows())
+    for (StateTable.Transition<?> transition : table.transitions())
       operations
           .computeIfAbsent(
-              "| %s | %%s | %s |\n".formatted(row.from(), row.to()), _ -> new ArrayList<>())
-          .add(row.operation().word());
+              "| %s | %%s | %s |\n".formatted(transition.from(), transition.to()),
+              _ -> new ArrayList<>())
+          .add(transition.operation().externalName());
     operations.forEach((row, words) -> out.append(row.formatted(String.join(", ", words))));
   }
 
   private static void appendExclusion(StringBuilder out) {
     out.append("\n## Which operations can run at the same time on one volume (rule K2)\n\n| |");
     OperationKind[] kinds = OperationKind.values();
-    Arrays.stream(kinds).forEach(kind -> out.append(" %s |".formatted(kind.word())));
+    Arrays.stream(kinds).forEach(kind -> out.append(" %s |".formatted(kind.externalName())));
     out.append("\n|---|").append("---|".repeat(kinds.length)).append('\n');
     for (OperationKind kind : kinds) {
       String row =
           Arrays.stream(kinds)
-              .map(other -> Exclusion.mayRunBeside(kind, other) ? " yes |" : " |")
+              .map(other -> ConcurrencyRules.canRunConcurrently(kind, other) ? " yes |" : " |")
               .collect(Collectors.joining());
-      out.append("| %s |%s\n".formatted(kind.word(), row));
+      out.append("| %s |%s\n".formatted(kind.externalName(), row));
     }
   }
 }

@@ -4,32 +4,32 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.model.Exclusion;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.storage.StorageVolume;
+import io.backstay.storage.StorageVolumeMetadata;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class StateTableTest {
   @Test
   void everyTransitionOfTheTablesIsAdmittedAndEverythingElseIsRefusedByName()
-      throws RefusedException {
-    visit(StorageVolume.PLAIN, StorageVolume.State.values());
-    visit(StorageVolume.LOGGED, StorageVolume.State.values());
+      throws BackstayException {
+    visit(StorageVolumeMetadata.PLAIN, StorageVolumeMetadata.State.values());
+    visit(StorageVolumeMetadata.LOGGED, StorageVolumeMetadata.State.values());
     visit(ArchiveVolume.TABLE, ArchiveVolume.State.values());
   }
 
   private static <S extends Enum<S>> void visit(StateTable<S> table, S[] states)
-      throws RefusedException {
+      throws BackstayException {
     for (S state : states) {
       for (OperationKind kind : OperationKind.values()) {
-        if (table.row(state, kind).isPresent()) {
+        if (table.findTransition(state, kind).isPresent()) {
           assertThat(table.admit("v", state, kind, List.of()).from()).isEqualTo(state);
         } else {
           assertThatThrownBy(() -> table.admit("v", state, kind, List.of()))
-              .isInstanceOf(RefusedException.class)
+              .isInstanceOf(BackstayException.class)
               .hasMessageContaining(state.name());
         }
       }
@@ -39,15 +39,17 @@ class StateTableTest {
   @Test
   void aRunningOperationExcludesOthersAccordingToTheTableOfRuleK2() {
     for (OperationKind running : OperationKind.values()) {
-      for (StateTable.Row<ArchiveVolume.State> row : ArchiveVolume.TABLE.rows()) {
-        if (Exclusion.mayRunBeside(row.operation(), running)) continue;
-        boolean waits = List.of(row.operation(), running).contains(OperationKind.RETAIN);
-        RefusalCode code = waits ? RefusalCode.BUSY : RefusalCode.WRONG_STATE;
-        assertThatThrownBy(
-                () -> ArchiveVolume.TABLE.admit("v", row.from(), row.operation(), List.of(running)))
+      for (StateTable.Transition<ArchiveVolume.State> transition :
+          ArchiveVolume.TABLE.transitions()) {
+        if (ConcurrencyRules.canRunConcurrently(transition.operation(), running)) continue;
+        boolean waits = List.of(transition.operation(), running).contains(OperationKind.RETAIN);
+        ErrorCode code = waits ? ErrorCode.BUSY : ErrorCode.WRONG_STATE;
+        assertThatThrownBy(() ->
+                ArchiveVolume.TABLE.admit(
+                    "v", transition.from(), transition.operation(), List.of(running)))
             .isInstanceOfSatisfying(
-                RefusedException.class, e -> assertThat(e.refusal().code()).isEqualTo(code))
-            .hasMessageContaining(running.word());
+                BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(code))
+            .hasMessageContaining(running.externalName());
       }
     }
   }
@@ -56,10 +58,11 @@ class StateTableTest {
   void exclusionIsSymmetricAndEveryReservingOperationExcludesItself() {
     for (OperationKind one : OperationKind.values()) {
       for (OperationKind other : OperationKind.values()) {
-        assertThat(Exclusion.mayRunBeside(one, other))
-            .isEqualTo(Exclusion.mayRunBeside(other, one));
+        assertThat(ConcurrencyRules.canRunConcurrently(one, other))
+            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, one));
       }
-      if (Exclusion.reserves(one)) assertThat(Exclusion.mayRunBeside(one, one)).isFalse();
+      if (ConcurrencyRules.needsReservation(one))
+        assertThat(ConcurrencyRules.canRunConcurrently(one, one)).isFalse();
     }
   }
 }

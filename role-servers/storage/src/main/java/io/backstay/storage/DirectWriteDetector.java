@@ -1,11 +1,11 @@
 package io.backstay.storage;
 
-import io.backstay.metadata.TwinFile;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.metadata.MirroredFile;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.Devices;
-import io.backstay.seam.Time;
-import io.backstay.volume.VolumeStore;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Env;
+import io.backstay.volume.VolumeMetadataStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
@@ -15,7 +15,8 @@ import java.util.Optional;
  * served, the disk is open exclusively. At other times, only its change stamp shows writes, and no
  * stamp survives a reboot.
  */
-record DirectWriteDetector(VolumeStore<StorageVolume> store, Devices devices, Time time) {
+record DirectWriteDetector(
+    VolumeMetadataStore<StorageVolumeMetadata> store, DeviceProvider devices, Env env) {
   private static final String FILE = "bypass-watch";
 
   /**
@@ -30,24 +31,24 @@ record DirectWriteDetector(VolumeStore<StorageVolume> store, Devices devices, Ti
    * @param wasReleased whether it was closed or the host has rebooted, as opposed to a server crash
    * @return when it was last exposed to other writers; points verified later are known to be right
    */
-  Optional<Instant> opening(ProtectionRecord record, boolean wasReleased) throws IOException {
+  Optional<Instant> beforeOpen(VolumeRecord record, boolean wasReleased) throws IOException {
     Optional<State> before = file(record).load();
     if (!wasReleased) return before.flatMap(State::exposedUntil);
     ChangeStamp stamp = devices.changeStamp(record.device());
-    if (stamp.known() && before.map(State::closedWith).filter(stamp::equals).isPresent())
+    if (stamp.isKnown() && before.map(State::closedWith).filter(stamp::equals).isPresent())
       return before.get().exposedUntil();
-    State exposed = new State(stamp, Optional.of(time.now()));
+    State exposed = new State(stamp, Optional.of(env.now()));
     file(record).publish(exposed);
     return exposed.exposedUntil();
   }
 
   /** Call after the volume has been closed cleanly. */
-  void closed(ProtectionRecord record) throws IOException {
+  void afterClose(VolumeRecord record) throws IOException {
     Optional<Instant> exposedUntil = file(record).load().flatMap(State::exposedUntil);
     file(record).publish(new State(devices.changeStamp(record.device()), exposedUntil));
   }
 
-  private TwinFile<State> file(ProtectionRecord record) throws IOException {
-    return new TwinFile<>(store.directory(record.volume()), FILE, State.class);
+  private MirroredFile<State> file(VolumeRecord record) throws IOException {
+    return new MirroredFile<>(store.directory(record.volume()), FILE, State.class);
   }
 }

@@ -1,25 +1,25 @@
 package io.backstay.storage;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Session;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.ChangeStamp;
-import io.backstay.server.RoleParts;
+import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LoggedVolume;
+import io.backstay.transfer.ImageRange;
 import io.backstay.transfer.ImageSender;
-import io.backstay.transfer.LiveSource;
-import io.backstay.transfer.Range;
+import io.backstay.transfer.LiveRangeSource;
 import io.backstay.transfer.RangeSource;
 import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Channel;
-import io.backstay.wire.Comparison;
 import io.backstay.wire.Frame;
+import io.backstay.wire.HashBackupInfo;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * archive's durable data ends (rule X4):
  *
  * <pre>
- *   start a session if the log is not yet kept for the archive    ({@link SessionBegin})
+ *   start a session if the log is not yet kept for the archive    ({@link SessionStarter})
  *   make the begin cut, durable before the first read
  *   read ranges through the volume; send each once all its writes are durable in the log
  *     meanwhile the log itself goes to the proxies                ({@link WlogSender})
@@ -45,88 +45,95 @@ import org.slf4j.LoggerFactory;
  * correct (rule X5).
  */
 record LoggedBackupSender(
-    RoleParts parts,
-    ProtectionRecord record,
+    ServerContext context,
+    VolumeRecord record,
     Work.Backup work,
     LoggedVolume volume,
-    Optional<Comparison> comparison) {
+    Optional<HashBackupInfo> comparison) {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedBackupSender.class);
 
   WorkResult.BackedUp send(RunningOperation operation)
-      throws RefusedException, IOException, InterruptedException {
-    OldCopyCheck oldCopyCheck = new OldCopyCheck(parts, record, volume);
-    oldCopyCheck.requireNone(work.archive());
+      throws BackstayException, IOException, InterruptedException {
+    StorageRollbackDetector rollbackDetector = new StorageRollbackDetector(context, record, volume);
+    rollbackDetector.requireNoRollback(work.archive());
     try {
-      return pass(operation);
-    } catch (RefusedException e) {
-      if (e.refusal().code() == RefusalCode.SOURCE_OUTDATED) {
-        OldCopyCheck.note(volume, volume.history().session(), e.refusal().found());
-        throw oldCopyCheck.refused();
+      return sendPass(operation);
+    } catch (BackstayException e) {
+      if (e.error().code() == ErrorCode.SOURCE_OUTDATED) {
+        StorageRollbackDetector.recordRollback(
+            volume, volume.history().session(), e.error().found());
+        throw rollbackDetector.rollbackError();
       }
-      if (e.refusal().code() != RefusalCode.LOG_DIVERGED) throw e;
+      if (e.error().code() != ErrorCode.LOG_DIVERGED) throw e;
       LOG.warn(
           "volume {}: {} no longer accepts this log session; starting a new session",
           volume.name(),
           work.archive());
       volume.reset();
-      return pass(operation);
+      return sendPass(operation);
     }
   }
 
-  private WorkResult.BackedUp pass(RunningOperation operation)
-      throws RefusedException, IOException, InterruptedException {
+  private WorkResult.BackedUp sendPass(RunningOperation operation)
+      throws BackstayException, IOException, InterruptedException {
     operation.step("starting to track the log", volume.sizeBytes());
-    Session session =
-        new SessionBegin(parts, record, operation.entry()).ensure(volume, work.archive());
+    LogSession session =
+        new SessionStarter(context, record, operation.entry())
+            .ensureSession(volume, work.archive());
     Cut begin = volume.cut();
     operation.step("connecting to " + work.archive(), volume.sizeBytes());
-    try (Channel channel = parts.dialer().dial(work.archive(), work.archiveAddress())) {
-      operation.whenStopped(channel);
-      return converse(operation, channel, new Message.LogOrigin(session, begin));
+    try (Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
+      operation.closeOnStop(channel);
+      return transfer(operation, channel, new Message.LogOrigin(session, begin));
     }
   }
 
-  private WorkResult.BackedUp converse(
+  private WorkResult.BackedUp transfer(
       RunningOperation operation, Channel channel, Message.LogOrigin origin)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     long sizeBytes = volume.sizeBytes();
     channel.send(
         Frame.of(
             new Message.OpenImage(
-                operation.operation(),
+                operation.operationId(),
                 record.volume(),
                 operation.entry().epoch(),
                 sizeBytes,
                 new ChangeStamp("session " + origin.session().uuid()),
                 new ImageSource.Logged(origin),
                 comparison)));
-    Message.ImageResume resume = PlainBackupSender.resume(channel);
+    Message.ImageResume resume = PlainBackupSender.receiveResume(channel);
     if (resume.committed().isPresent()) return result(operation, resume.committed().get());
     operation.step("sending", sizeBytes);
-    operation.beginAt(resume.offset());
-    Unbroken source =
-        new Unbroken(volume, origin.session(), new LiveSource(volume.liveImage(), sizeBytes));
+    operation.beginAttemptAt(resume.offset());
+    GapCheckingSource source =
+        new GapCheckingSource(
+            volume, origin.session(), new LiveRangeSource(volume.liveImage(), sizeBytes));
     ImageSender sender =
-        new ImageSender(parts.time(), parts.pool(), source, operation, work.bytesPerSecondMax());
-    Message.Committed committed = sender.send(channel, resume, () -> end(operation, source));
+        new ImageSender(
+            context.env(), context.bufferPool(), source, operation, work.bytesPerSecondMax());
+    Message.Committed committed = sender.send(channel, resume, () -> endMessage(operation, source));
     return result(operation, committed);
   }
 
-  private Message.ImageEnd end(RunningOperation operation, Unbroken source)
-      throws RefusedException, IOException, InterruptedException {
-    source.requireUnbroken();
+  private Message.ImageEnd endMessage(RunningOperation operation, GapCheckingSource source)
+      throws BackstayException, IOException, InterruptedException {
+    source.requireNoGap();
     Cut end = volume.cut();
-    source.requireUnbroken();
+    source.requireNoGap();
     return new Message.ImageEnd(
-        Point.Proof.FROZEN, operation.bytesSent(), operation.bytesResent(), Optional.of(end));
+        Point.ConsistencyProof.FROZEN,
+        operation.bytesSent(),
+        operation.bytesResent(),
+        Optional.of(end));
   }
 
   private WorkResult.BackedUp result(RunningOperation operation, Message.Committed committed) {
-    return PlainBackupSender.result(parts, operation, committed, volume.sizeBytes());
+    return PlainBackupSender.result(context, operation, committed, volume.sizeBytes());
   }
 
   /** Reads ranges. Fails if the log has a gap, as the log can then no longer correct them. */
-  private record Unbroken(LoggedVolume volume, Session session, LiveSource ranges)
+  private record GapCheckingSource(LoggedVolume volume, LogSession session, LiveRangeSource ranges)
       implements RangeSource {
     @Override
     public long sizeBytes() {
@@ -139,9 +146,9 @@ record LoggedBackupSender(
     }
 
     @Override
-    public Range read(long offset, BufferPool.Lease lease) throws IOException {
+    public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
       try {
-        requireUnbroken();
+        requireNoGap();
       } catch (IOException | RuntimeException e) {
         lease.close();
         throw e;
@@ -149,8 +156,8 @@ record LoggedBackupSender(
       return ranges.read(offset, lease);
     }
 
-    void requireUnbroken() throws IOException {
-      if (volume.feed().session().equals(Optional.of(session))) return;
+    void requireNoGap() throws IOException {
+      if (volume.cutFeed().session().equals(Optional.of(session))) return;
       throw new IOException(
           "part of the log of %s was lost during the backup; the backup will restart in a new session"
               .formatted(volume.name()));

@@ -1,8 +1,8 @@
 package io.backstay.storage;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.space.Forecast;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.space.FillForecast;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LogPosition;
 import io.backstay.storage.log.LoggedVolume;
@@ -16,66 +16,66 @@ import java.util.Optional;
 /**
  * A logged volume that is being served, and the thread that sends its log.
  *
- * @param compared hashes the volume while clients use it
+ * @param hasher hashes the volume while clients use it
  * @param exposedUntil see {@link DirectWriteDetector}
- * @param sending the sender's thread
+ * @param senderThread the sender's thread
  */
 record ServedVolume(
     LoggedVolume volume,
-    ComparedVolume compared,
+    LiveVolumeHasher hasher,
     String nbdUri,
     Optional<Instant> exposedUntil,
-    Forecast forecast,
+    FillForecast forecast,
     WlogSender sender,
-    Thread sending) {
+    Thread senderThread) {
 
   /** Applies the settings of a record that is already durable. */
-  void follow(ProtectionRecord record) {
-    LogPlan plan = record.log().orElseThrow();
-    volume.keepLog(plan.cutInterval(), plan.onFull());
+  void applyRecord(VolumeRecord record) {
+    WriteLogConfig plan = record.log().orElseThrow();
+    volume.updateLogSettings(plan.cutInterval(), plan.onFull());
     sender.kick();
   }
 
-  void stop(LoggedVolume.Ending ending) throws IOException, InterruptedException {
+  void stop(LoggedVolume.FinalStep finalStep) throws IOException, InterruptedException {
     sender.stop();
-    sending.join();
-    volume.stop(ending);
+    senderThread.join();
+    volume.stop(finalStep);
   }
 
-  void sample(long nowNanos) {
+  void sampleGrowth(long nowNanos) {
     LogPosition position = volume.position();
-    forecast.sample(
+    forecast.addSample(
         position.latest() * LogLayout.LOG_BLOCK, position.oldest() * LogLayout.LOG_BLOCK, nowNanos);
   }
 
   /** Whether the log cannot be released because no proxy accepts it. */
   private boolean isStuck() {
-    return sender.facts().flatMap(Reply.ShippingFacts::failingSince).isPresent();
+    return sender.info().flatMap(Reply.ShippingInfo::failingSince).isPresent();
   }
 
-  Reply.LogFacts facts(List<String> clients, Optional<String> hideFailure) {
+  Reply.LogInfo info(List<String> clients, Optional<String> hideFailure) {
     LogPosition position = volume.position();
     LogHistory history = volume.history();
     long used = (position.latest() - position.oldest()) * LogLayout.LOG_BLOCK;
     long capacity = position.capacityBlocks() * LogLayout.LOG_BLOCK;
-    return new Reply.LogFacts(
+    return new Reply.LogInfo(
         nbdUri,
         used,
         capacity,
-        forecast.bytesPerSecond(),
+        forecast.inflowRate(),
         (position.latest() - position.durable()) * LogLayout.LOG_BLOCK,
         (position.latest() - position.written()) * LogLayout.LOG_BLOCK,
         history.isProtected()
-            ? Forecast.secondsToFull(capacity - used, forecast.growth(isStuck()))
+            ? FillForecast.secondsToFull(capacity - used, forecast.growthRate(isStuck()))
             : Optional.empty(),
         history.session().number(),
         history.isProtected(),
-        history.givenUp().map(LogHistory.GivenUp::time),
+        history.discarded().map(LogHistory.DiscardedLog::time),
         history.cutCount(),
         history.cuts().isEmpty() ? Optional.empty() : Optional.of(history.cuts().getLast()),
-        sender.facts(),
+        sender.info(),
         history.session().firstGid(),
-        history.givenUp().map(LogHistory.GivenUp::sentUpTo),
+        history.discarded().map(LogHistory.DiscardedLog::sentUpTo),
         clients,
         history.rolledBack(),
         exposedUntil,

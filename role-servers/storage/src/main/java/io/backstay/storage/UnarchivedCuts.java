@@ -27,7 +27,7 @@ final class UnarchivedCuts {
   }
 
   /** Forgets the cuts up to this gid, and returns the newest of them. */
-  Optional<Cut> archived(long gid) {
+  Optional<Cut> removeUpTo(long gid) {
     Optional<Cut> newest = Optional.empty();
     while (!cuts.isEmpty() && cuts.getFirst().gid() <= gid)
       newest = Optional.of(cuts.removeFirst());

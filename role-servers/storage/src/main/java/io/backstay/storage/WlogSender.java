@@ -1,22 +1,22 @@
 package io.backstay.storage;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Session;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.LogSession;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Delays;
-import io.backstay.seam.Gate;
-import io.backstay.server.RoleParts;
-import io.backstay.storage.WlogState.Link;
+import io.backstay.seam.ExponentialBackoff;
+import io.backstay.seam.WakeSignal;
+import io.backstay.server.ServerContext;
+import io.backstay.storage.WlogSenderState.LinkState;
 import io.backstay.storage.log.CutFeed;
-import io.backstay.storage.log.LogExtract;
-import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LogDiscardedException;
+import io.backstay.storage.log.LogRangeReader;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Channel;
-import io.backstay.wire.Reply.ShippingFacts;
+import io.backstay.wire.Reply.ShippingInfo;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
 import java.io.IOException;
@@ -43,20 +43,20 @@ import org.slf4j.LoggerFactory;
  */
 final class WlogSender implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(WlogSender.class);
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Duration RETRY_MIN = Duration.ofMillis(500);
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
-  private final RoleParts parts;
-  private final StoredRecords records;
+  private final ServerContext context;
+  private final LocalVolumeRecord records;
   private final String volume;
   private final LoggedVolume log;
   private final CutFeed feed;
-  private final Gate kicked;
-  private final WlogState state = new WlogState();
-  private final SessionCheck check;
-  private final ProxyChoice choice;
-  private final WlogConversation.Context context;
+  private final WakeSignal kicked;
+  private final WlogSenderState state = new WlogSenderState();
+  private final SessionConflictTracker conflicts;
+  private final ProxySelector proxySelector;
+  private final WlogConnection.Context connectionContext;
 
   /** The most recently found damage. Used only by the sending thread. */
   private Optional<Damage> lastDamage = Optional.empty();
@@ -64,17 +64,18 @@ final class WlogSender implements Runnable {
   /** A damaged part of the log, identified by the last cut sent before the damage was found. */
   private record Damage(Optional<Cut> sent) {}
 
-  WlogSender(RoleParts parts, StoredRecords records, LoggedVolume log) {
-    this.parts = parts;
+  WlogSender(ServerContext context, LocalVolumeRecord records, LoggedVolume log) {
+    this.context = context;
     this.records = records;
     this.volume = log.name();
     this.log = log;
-    this.feed = log.feed();
-    this.kicked = parts.time().gate();
-    this.check = new SessionCheck(parts, records, log);
-    this.choice = new ProxyChoice(parts, records, volume, state);
-    BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
-    this.context = new WlogConversation.Context(parts, records, log, buffers, state, check, choice);
+    this.feed = log.cutFeed();
+    this.kicked = context.env().newSignal();
+    this.conflicts = new SessionConflictTracker(context, records, log);
+    this.proxySelector = new ProxySelector(context, records, volume, state);
+    BufferPool buffers = context.newBufferPool(2, LogRangeReader.BATCH_BYTES);
+    this.connectionContext =
+        new WlogConnection.Context(context, records, log, buffers, state, conflicts, proxySelector);
   }
 
   @Override
@@ -83,19 +84,19 @@ final class WlogSender implements Runnable {
       // A target that was offline may have become a standby.
       records.refresh();
       for (Duration delay = RETRY_MIN; !state.isStopped(); ) {
-        if (isKeptNeedlessly()) endSession(log.history().session());
-        Optional<Session> session = feed.session();
-        List<String> proxies = choice.proxies();
+        if (isRetainedNeedlessly()) endSession(log.history().session());
+        Optional<LogSession> session = feed.session();
+        List<String> proxies = proxySelector.rankedProxies();
         if (session.isEmpty() || proxies.isEmpty() || !records.sendsLog()) {
-          state.forget();
-          feed.recorded().await(LOOK);
+          state.resetProgress();
+          feed.newCutSignal().await(POLL_INTERVAL);
           continue;
         }
         releaseSent();
-        check.ask(session.get());
-        boolean moved = !settleContradiction() && passOn(session.get(), proxies);
-        settleContradiction();
-        delay = moved ? RETRY_MIN : Delays.longer(delay, RETRY_MAX);
+        conflicts.queryPeers(session.get());
+        boolean moved = !resolveConflict() && shipLog(session.get(), proxies);
+        resolveConflict();
+        delay = moved ? RETRY_MIN : ExponentialBackoff.nextDelay(delay, RETRY_MAX);
         if (!state.isStopped()) kicked.await(delay);
       }
     } catch (InterruptedException e) {
@@ -108,18 +109,18 @@ final class WlogSender implements Runnable {
    * server was rolled back, the rollback is recorded and an operator must decide (rule P3).
    * Otherwise, the session ends.
    */
-  private boolean settleContradiction() throws InterruptedException {
-    Optional<SessionCheck.Contradiction> found = check.takeContradiction();
+  private boolean resolveConflict() throws InterruptedException {
+    Optional<SessionConflictTracker.Conflict> found = conflicts.takeConflict();
     if (found.isEmpty()) return false;
-    Session session = found.get().session();
-    Refusal why = found.get().why();
-    if (why.code() != RefusalCode.SOURCE_OUTDATED) {
-      check.ask(session);
-      if (!settleContradiction()) endSession(session);
+    LogSession session = found.get().session();
+    ErrorInfo why = found.get().reason();
+    if (why.code() != ErrorCode.SOURCE_OUTDATED) {
+      conflicts.queryPeers(session);
+      if (!resolveConflict()) endSession(session);
       return true;
     }
     try {
-      OldCopyCheck.note(log, session, why.found());
+      StorageRollbackDetector.recordRollback(log, session, why.found());
     } catch (IOException e) {
       LOG.warn("volume {}: {}", volume, e.getMessage());
     }
@@ -127,7 +128,7 @@ final class WlogSender implements Runnable {
   }
 
   /** Whether this server retains log data even though it is a standby and sends none (rule R8). */
-  private boolean isKeptNeedlessly() {
+  private boolean isRetainedNeedlessly() {
     return !log.history().session().isLocal() && !records.sendsLog();
   }
 
@@ -135,35 +136,35 @@ final class WlogSender implements Runnable {
    * Ends a session that no archive can use. The next full backup starts a session whose number is
    * higher than any known to the archives (rule M2).
    */
-  private void endSession(Session session) throws InterruptedException {
+  private void endSession(LogSession session) throws InterruptedException {
     try {
       log.reset(session.number());
-    } catch (RefusedException | IOException e) {
+    } catch (BackstayException | IOException e) {
       LOG.warn("volume {}: could not end its session yet: {}", volume, e.getMessage());
     }
   }
 
   /** Runs one conversation with the first available proxy. True if the proxy accepted any log. */
-  private boolean passOn(Session session, List<String> proxies) throws InterruptedException {
+  private boolean shipLog(LogSession session, List<String> proxies) throws InterruptedException {
     for (String name : proxies) {
       if (state.isStopped()) return false;
-      try (Channel channel = parts.dial(name)) {
-        return converse(session, name, channel);
-      } catch (LogGivenUpException e) {
+      try (Channel channel = context.dial(name)) {
+        return runConnection(session, name, channel);
+      } catch (LogDiscardedException e) {
         LOG.info("volume {}: {}", volume, e.getMessage());
         return false;
       } catch (MalformedLogException e) {
-        failed(name, e.getMessage());
-        damaged(session, e);
+        recordFailure(name, e.getMessage());
+        onDamage(session, e);
         return false;
-      } catch (RefusedException e) {
-        failed(name, e.refusal().message());
+      } catch (BackstayException e) {
+        recordFailure(name, e.error().message());
       } catch (IOException e) {
-        failed(name, String.valueOf(e.getMessage()));
+        recordFailure(name, String.valueOf(e.getMessage()));
       } catch (RuntimeException | OutOfMemoryError e) {
         // Keep this thread alive, or log transfer would stop for good. The memory shortage may
         // pass.
-        failed(name, e.toString());
+        recordFailure(name, e.toString());
         LOG.error("volume {}: failed to send its log", volume, e);
       }
     }
@@ -175,8 +176,9 @@ final class WlogSender implements Runnable {
    * the rest, so the session ends, just as after an overflow. The next hash backup closes the gap
    * (rule H1).
    */
-  private void damaged(Session session, MalformedLogException found) throws InterruptedException {
-    Optional<Damage> damage = Optional.of(new Damage(state.sent()));
+  private void onDamage(LogSession session, MalformedLogException found)
+      throws InterruptedException {
+    Optional<Damage> damage = Optional.of(new Damage(state.lastSentCut()));
     boolean isAgain = lastDamage.equals(damage);
     lastDamage = damage;
     if (!isAgain) return; // reread it once before giving up
@@ -185,26 +187,26 @@ final class WlogSender implements Runnable {
     endSession(session);
   }
 
-  private boolean converse(Session session, String name, Channel channel)
-      throws RefusedException, IOException, InterruptedException {
-    if (!state.enter(new Link.Opening(channel))) return false;
+  private boolean runConnection(LogSession session, String name, Channel channel)
+      throws BackstayException, IOException, InterruptedException {
+    if (!state.transitionTo(new LinkState.Opening(channel))) return false;
     try {
-      LogExtract extract = log.extract();
-      if (!extract.uuid().equals(session.uuid())) return false;
-      WlogConversation conversation =
-          new WlogConversation(context, channel, extract, session, resumeAt(session));
-      conversation.open();
-      state.enter(new Link.Sending(channel, name));
-      return conversation.untilOver(name);
+      LogRangeReader reader = log.newLogReader();
+      if (!reader.uuid().equals(session.uuid())) return false;
+      WlogConnection connection =
+          new WlogConnection(connectionContext, channel, reader, session, resumeAt(session));
+      connection.open();
+      state.transitionTo(new LinkState.Sending(channel, name));
+      return connection.sendUntilDone(name);
     } finally {
-      state.enter(new Link.Idle());
+      state.transitionTo(new LinkState.Idle());
     }
   }
 
   /** Releases log that a proxy has stored, in case new settings allow releasing it now. */
   private void releaseSent() {
-    if (records.shipping().releaseOn() == ReleaseOn.PROXY)
-      state.sent().ifPresent(cut -> log.release(cut.lsid()));
+    if (records.shipping().releaseOn() == LogReleasePolicy.PROXY)
+      state.lastSentCut().ifPresent(cut -> log.releaseLog(cut.lsid()));
   }
 
   /**
@@ -212,9 +214,11 @@ final class WlogSender implements Runnable {
    * stored cut. Released log cannot be resent, even if the settings now require waiting for the
    * archives (rule X1).
    */
-  private Cut resumeAt(Session session) throws IOException {
+  private Cut resumeAt(LogSession session) throws IOException {
     Optional<Cut> known =
-        records.shipping().releaseOn() == ReleaseOn.ARCHIVE ? state.archived() : state.sent();
+        records.shipping().releaseOn() == LogReleasePolicy.ARCHIVE
+            ? state.lastArchivedCut()
+            : state.lastSentCut();
     Optional<Cut> oldest = feed.oldest();
     return known
         .filter(cut -> cut.session() == session.number())
@@ -224,8 +228,8 @@ final class WlogSender implements Runnable {
         .orElseThrow(() -> new IOException("session %d has no cut".formatted(session.number())));
   }
 
-  private void failed(String name, String reason) {
-    if (state.fail(parts.time().now(), "%s: %s".formatted(name, reason)))
+  private void recordFailure(String name, String reason) {
+    if (state.recordFailure(context.env().now(), "%s: %s".formatted(name, reason)))
       LOG.warn("volume {}: {} does not accept its log: {}", volume, name, reason);
   }
 
@@ -233,8 +237,8 @@ final class WlogSender implements Runnable {
 
   /** Retries immediately if the last attempt failed. */
   void kick() {
-    kicked.open();
-    feed.recorded().open();
+    kicked.signal();
+    feed.newCutSignal().signal();
   }
 
   void stop() {
@@ -242,30 +246,30 @@ final class WlogSender implements Runnable {
     kick();
   }
 
-  Optional<ShippingFacts> facts() {
+  Optional<ShippingInfo> info() {
     if (feed.session().isEmpty()) return Optional.empty();
     long durable = log.position().durable();
     long block = LogLayout.LOG_BLOCK;
     long oldest = feed.oldest().map(Cut::lsid).orElse(durable);
-    Optional<Cut> sent = state.sent();
-    Optional<WlogState.Failure> failure = state.failure();
+    Optional<Cut> sent = state.lastSentCut();
+    Optional<WlogSenderState.Failure> failure = state.failure();
     return Optional.of(
-        new ShippingFacts(
+        new ShippingInfo(
             state.proxy(),
             Math.max(0, durable - sent.map(Cut::lsid).orElse(oldest)) * block,
-            Math.max(0, durable - state.archived().map(Cut::lsid).orElse(oldest)) * block,
+            Math.max(0, durable - state.lastArchivedCut().map(Cut::lsid).orElse(oldest)) * block,
             sent,
-            failure.map(WlogState.Failure::since),
+            failure.map(WlogSenderState.Failure::since),
             records.shipping().proxies().isEmpty()
                 ? Optional.of("the volume has no proxy configured, so its log is not sent")
-                : failure.map(WlogState.Failure::reason),
+                : failure.map(WlogSenderState.Failure::reason),
             sent.or(feed::oldest).flatMap(this::firstWriteAfter),
             sent.filter(this::isReleased).or(feed::oldest).map(Cut::gid)));
   }
 
   private Optional<Instant> firstWriteAfter(Cut cut) {
     try {
-      return feed.after(cut).flatMap(Cut::firstWrite);
+      return feed.nextAfter(cut).flatMap(Cut::firstWrite);
     } catch (IOException e) {
       return Optional.of(cut.time()); // A lower bound for the time of the first write.
     }

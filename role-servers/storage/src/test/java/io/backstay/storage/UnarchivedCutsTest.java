@@ -23,7 +23,7 @@ class UnarchivedCutsTest {
     for (long gid = 1; gid <= 52_001; gid++) add(gid);
     List<Long> released = new ArrayList<>(List.of(0L));
     for (long gid = 1; gid <= 52_001; gid++) {
-      Optional<Cut> cut = cuts.archived(gid);
+      Optional<Cut> cut = cuts.removeUpTo(gid);
       if (cut.isEmpty()) continue;
       assertThat(cut.get().gid()).isEqualTo(gid).isLessThanOrEqualTo(released.getLast() + 256);
       released.add(gid);
@@ -31,6 +31,6 @@ class UnarchivedCutsTest {
     assertThat(released).hasSizeLessThanOrEqualTo(UnarchivedCuts.MAX).endsWith(52_001L);
     add(52_003);
     add(52_004);
-    assertThat(cuts.archived(52_003).map(Cut::gid)).contains(52_003L);
+    assertThat(cuts.removeUpTo(52_003).map(Cut::gid)).contains(52_003L);
   }
 }

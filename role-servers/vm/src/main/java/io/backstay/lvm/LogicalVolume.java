@@ -1,20 +1,21 @@
 package io.backstay.lvm;
 
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import java.io.IOException;
 import java.util.Optional;
 
 /** A logical volume or thin pool, as LVM's programs report it. */
-record LogicalVolume(String group, String name, Tools tools) {
+record LogicalVolume(String group, String name, ProgramRunner programRunner) {
   /**
    * The pool usage at which a backup gives up its thin snapshot. At 100%, writes to all volumes in
    * the pool would block.
    */
   static final int POOL_PERCENT_MAX = 90;
 
-  static LogicalVolume at(String path, Tools tools) throws IOException, InterruptedException {
+  static LogicalVolume fromPath(String path, ProgramRunner programRunner)
+      throws IOException, InterruptedException {
     String names =
-        tools.run(
+        programRunner.run(
             "dmsetup",
             "info",
             "--columns",
@@ -23,7 +24,7 @@ record LogicalVolume(String group, String name, Tools tools) {
             "--options=vg_name,lv_name",
             path);
     int slash = names.indexOf('/');
-    return new LogicalVolume(names.substring(0, slash), names.substring(slash + 1), tools);
+    return new LogicalVolume(names.substring(0, slash), names.substring(slash + 1), programRunner);
   }
 
   String fullName() {
@@ -35,12 +36,12 @@ record LogicalVolume(String group, String name, Tools tools) {
   }
 
   LogicalVolume sibling(String other) {
-    return new LogicalVolume(group, other, tools);
+    return new LogicalVolume(group, other, programRunner);
   }
 
   /** Empty unless this is a thin volume. */
   Optional<LogicalVolume> thinPool() throws IOException, InterruptedException {
-    return matches("segtype=thin") ? Optional.of(sibling(report("pool_lv"))) : Optional.empty();
+    return matches("segtype=thin") ? Optional.of(sibling(queryField("pool_lv"))) : Optional.empty();
   }
 
   boolean isNearlyFull() throws IOException, InterruptedException {
@@ -53,12 +54,12 @@ record LogicalVolume(String group, String name, Tools tools) {
   }
 
   private boolean matches(String selection) throws IOException, InterruptedException {
-    return !tools
+    return !programRunner
         .run("lvm", "lvs", "--noheadings", "--options=lv_name", "--select=" + selection, fullName())
         .isEmpty();
   }
 
-  private String report(String field) throws IOException, InterruptedException {
-    return tools.run("lvm", "lvs", "--noheadings", "--options=" + field, fullName());
+  private String queryField(String field) throws IOException, InterruptedException {
+    return programRunner.run("lvm", "lvs", "--noheadings", "--options=" + field, fullName());
   }
 }

@@ -1,11 +1,11 @@
 package io.backstay.lvm;
 
-import io.backstay.hook.GuardProcess;
+import io.backstay.hook.CleanupProcess;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -20,13 +20,13 @@ final class LvmSnapshot implements BlockDevice {
 
   private final LogicalVolume snapshot;
   private final BlockDevice device;
-  private final GuardProcess guard;
+  private final CleanupProcess guard;
   private volatile Optional<PeriodicTask> watcher = Optional.empty();
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private boolean closed;
   private Optional<LogicalVolume> fullPool = Optional.empty();
 
-  private LvmSnapshot(LogicalVolume snapshot, BlockDevice device, GuardProcess guard) {
+  private LvmSnapshot(LogicalVolume snapshot, BlockDevice device, CleanupProcess guard) {
     this.snapshot = snapshot;
     this.device = device;
     this.guard = guard;
@@ -35,31 +35,30 @@ final class LvmSnapshot implements BlockDevice {
   /**
    * @param pool a thin snapshot's pool, which is watched even while the backup is not reading
    */
-  static LvmSnapshot watched(
+  static LvmSnapshot openMonitored(
       LogicalVolume snapshot,
       Optional<LogicalVolume> pool,
       BlockDevice device,
-      GuardProcess guard,
-      Time time) {
+      CleanupProcess guard,
+      Env env) {
     LvmSnapshot open = new LvmSnapshot(snapshot, device, guard);
-    pool.ifPresent(thin -> open.watch(thin, time));
+    pool.ifPresent(thin -> open.watch(thin, env));
     return open;
   }
 
-  private void watch(LogicalVolume pool, Time time) {
+  private void watch(LogicalVolume pool, Env env) {
     PeriodicTask.Body check =
         () -> {
           if (pool.isNearlyFull()) abandon(pool);
         };
     watcher =
         Optional.of(
-            new PeriodicTask(
-                time, "check the thin pool " + pool.fullName(), CHECK_INTERVAL, check));
+            new PeriodicTask(env, "check the thin pool " + pool.fullName(), CHECK_INTERVAL, check));
     watcher.get().start();
   }
 
   private void abandon(LogicalVolume pool) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       fullPool = Optional.of(pool);
       close();
     }
@@ -67,7 +66,7 @@ final class LvmSnapshot implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer into) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (fullPool.isPresent())
         throw new CannotFreezeException(
             "the snapshot was removed because the thin pool %s is %d%% full"
@@ -110,7 +109,7 @@ final class LvmSnapshot implements BlockDevice {
 
   /** A block device does not report holes. */
   @Override
-  public long nextData(long offset) {
+  public long nextDataOffset(long offset) {
     return offset;
   }
 
@@ -131,14 +130,14 @@ final class LvmSnapshot implements BlockDevice {
 
   @Override
   public void close() throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (closed) return;
       closed = true;
       watcher.ifPresent(PeriodicTask::stop);
       try {
         device.close();
       } finally {
-        guard.end();
+        guard.releaseAndWait();
       }
     }
   }

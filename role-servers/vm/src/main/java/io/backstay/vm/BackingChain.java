@@ -51,16 +51,16 @@ final class BackingChain implements Closeable {
   /**
    * @throws CannotFreezeException if the tools could not read the bytes that the guest sees
    */
-  static BackingChain open(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
-    String named = "disk %s of VM %s".formatted(disk.target(), machine.name());
+  static BackingChain open(Libvirt libvirt, VirtualMachine vm, Disk disk) throws IOException {
+    String named = "disk %s of VM %s".formatted(disk.target(), vm.name());
     if (disk.obstacle().isPresent())
       throw new CannotFreezeException(
           "%s cannot be read while the VM is off: %s".formatted(named, disk.obstacle().get()),
-          "start the VM: virsh start " + machine.name());
+          "start the VM: virsh start " + vm.name());
     BackingChain chain = new BackingChain(libvirt, disk);
     try {
       Optional<Image> next =
-          Optional.of(new Image(libvirt.path(disk).orElseThrow(), disk.format()));
+          Optional.of(new Image(libvirt.diskPath(disk).orElseThrow(), disk.format()));
       while (next.isPresent()) next = chain.add(next.get());
       return chain;
     } catch (IOException e) {
@@ -80,12 +80,12 @@ final class BackingChain implements Closeable {
       throw new IOException(
           "the format %s of %s is supported only while the VM runs"
               .formatted(image.format(), image.path()));
-    PathHandle file = PathHandle.fileOrDevice(Path.of(image.path()));
+    PathHandle file = PathHandle.openFileOrDevice(Path.of(image.path()));
     layers.add(new Layer(file, image.format()));
     if (image.format().equals("qcow2") || image.format().equals("vmdk"))
       requireSelfContained(file, image);
     JsonNode header =
-        Cbor.json()
+        Cbor.jsonMapper()
             .readTree(
                 libvirt.run(
                     "qemu-img",
@@ -137,8 +137,8 @@ final class BackingChain implements Closeable {
    * A pseudo file name that describes the whole chain to QEMU. An encrypted disk needs a secret
    * with the id "key".
    */
-  String filename() throws IOException {
-    ObjectNode top = Cbor.json().createObjectNode().put("force-share", true);
+  String qemuFilename() throws IOException {
+    ObjectNode top = Cbor.jsonMapper().createObjectNode().put("force-share", true);
     ObjectNode node = top;
     for (Layer layer : layers) {
       node.put("driver", layer.format());
@@ -157,7 +157,7 @@ final class BackingChain implements Closeable {
   }
 
   /** The path of the image itself. */
-  String source() {
+  String imagePath() {
     return layers.getFirst().file().toString();
   }
 

@@ -1,26 +1,26 @@
 package io.backstay.vm;
 
-import io.backstay.device.HiddenDisks;
-import io.backstay.device.Tools;
-import io.backstay.hook.Hooks;
-import io.backstay.lvm.LvmSnapshots;
-import io.backstay.model.MachineFacts;
-import io.backstay.model.MachineVolumes;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.device.ProgramRunner;
+import io.backstay.device.UdevDiskHider;
+import io.backstay.hook.HookRegistry;
+import io.backstay.lvm.LvmSnapshotter;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.VmDisk;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.Devices;
-import io.backstay.seam.Time;
-import io.backstay.server.GrantCheck;
-import io.backstay.storage.MachineHost;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Env;
+import io.backstay.server.GrantVerifier;
+import io.backstay.storage.VmHost;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.Servers;
+import io.backstay.wire.ServerRpc;
+import io.backstay.wire.VmCommand;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -40,42 +40,44 @@ import java.util.stream.Stream;
 
 /**
  * The virtual machines of a storage server's host. Only this server calls libvirt, so commands work
- * from any machine (rule V13). {@link Coverage} decides what is backed up, {@link Cuts} captures
- * the moments, and {@link Restores} brings VMs back.
+ * from any machine (rule V13). {@link VmCoverageResolver} decides what is backed up, {@link
+ * VmCutRegistry} captures the moments, and {@link VmRestoreService} brings VMs back.
  */
-public final class Hypervisor implements MachineHost {
+public final class Hypervisor implements VmHost {
   /**
    * The storage server and its group.
    *
    * @param name the server's name
    * @param directory the server's directory
    */
-  public record Server(String name, Path directory, Servers servers, GrantCheck grants) {}
+  public record StorageServerContext(
+      String name, Path directory, ServerRpc servers, GrantVerifier grants) {}
 
-  private final Server self;
+  private final StorageServerContext self;
   private final Libvirt libvirt;
-  private final MachineSettings settings;
-  private final Inventory inventory;
-  private final Restores restores;
-  private final Devices devices;
-  private final LvmSnapshots snapshots;
-  private final Time time;
-  private volatile Supplier<List<ProtectionRecord>> own = List::of;
+  private final VmSettingsStore settings;
+  private final VmInventory inventory;
+  private final VmRestoreService restores;
+  private final DeviceProvider devices;
+  private final LvmSnapshotter snapshots;
+  private final Env env;
+  private volatile Supplier<List<VolumeRecord>> own = List::of;
 
   /**
    * @param files handles the paths that are not VM disks
    */
-  public Hypervisor(Server self, Devices files, Tools tools, Time time) {
+  public Hypervisor(
+      StorageServerContext self, DeviceProvider files, ProgramRunner programRunner, Env env) {
     Path directory = self.directory().resolve("machines");
-    Hooks hooks = Hooks.of(tools, self.directory());
+    HookRegistry hooks = HookRegistry.of(programRunner, self.directory());
     String owner = Cbor.hash(self.directory().toString()).substring(0, 8);
     this.self = self;
-    this.libvirt = new Libvirt(tools);
-    this.settings = new MachineSettings(directory);
-    this.inventory = new Inventory(libvirt, settings, time);
-    Cuts cuts = new Cuts(libvirt, settings, files, hooks, time, owner);
-    this.time = time;
-    this.snapshots = new LvmSnapshots(owner, files, tools, time);
+    this.libvirt = new Libvirt(programRunner);
+    this.settings = new VmSettingsStore(directory);
+    this.inventory = new VmInventory(libvirt, settings, env);
+    VmCutRegistry cuts = new VmCutRegistry(libvirt, settings, files, hooks, env, owner);
+    this.env = env;
+    this.snapshots = new LvmSnapshotter(owner, files, programRunner, env);
     this.devices =
         new VmDevices(
             files,
@@ -83,28 +85,29 @@ public final class Hypervisor implements MachineHost {
             hooks,
             cuts,
             snapshots,
-            new HiddenDisks(owner, tools),
+            new UdevDiskHider(owner, programRunner),
             inventory,
             this::isApproved);
     this.restores =
-        new Restores(new Restores.Ground(self, libvirt, devices, settings, directory, time));
+        new VmRestoreService(
+            new VmRestoreService.RestoreContext(self, libvirt, devices, settings, directory, env));
   }
 
   /** The host's files and devices, and the disks of its VMs under paths such as /vm:UUID/vda. */
-  public Devices devices() {
+  public DeviceProvider devices() {
     return devices;
   }
 
   @Override
-  public void start(Supplier<List<ProtectionRecord>> records) throws IOException {
+  public void start(Supplier<List<VolumeRecord>> records) throws IOException {
     own = records;
     restores.resume();
-    List<String> sources = records.get().stream().map(ProtectionRecord::device).toList();
-    time.fork("remove leftover snapshots", () -> snapshots.removeLeftovers(sources));
+    List<String> sources = records.get().stream().map(VolumeRecord::device).toList();
+    env.fork("remove leftover snapshots", () -> snapshots.removeLeftovers(sources));
   }
 
   @Override
-  public Runnable measure(MeterRegistry registry) {
+  public Runnable registerMetrics(MeterRegistry registry) {
     MultiGauge shortages =
         MultiGauge.builder("backstay.vm.scratch.failures")
             .description("consecutive backups of the VM that ran out of scratch space")
@@ -115,14 +118,14 @@ public final class Hypervisor implements MachineHost {
             .baseUnit("seconds")
             .register(registry);
     return () -> {
-      MachineSettings.Content all = settings.get();
+      VmSettingsStore.VmSettings all = settings.get();
       List<MultiGauge.Row<?>> failures = new ArrayList<>();
       List<MultiGauge.Row<?>> times = new ArrayList<>();
-      for (MachineVolumes machine : MachineVolumes.in(own.get()).values()) {
+      for (VmVolumes machine : VmVolumes.groupByPrefix(own.get()).values()) {
         Tags vm = Tags.of("vm", machine.prefix());
         var shortage = Optional.ofNullable(all.shortages().get(machine.uuid()));
         failures.add(
-            MultiGauge.Row.of(vm, shortage.map(MachineFacts.ScratchShortage::failures).orElse(0)));
+            MultiGauge.Row.of(vm, shortage.map(VmInfo.ScratchShortage::failures).orElse(0)));
         Optional.ofNullable(all.rehearsals().get(machine.prefix()))
             .ifPresent(last ->
                 times.add(
@@ -141,138 +144,140 @@ public final class Hypervisor implements MachineHost {
   }
 
   @Override
-  public Reply answer(MachineCommand command)
-      throws RefusedException, IOException, InterruptedException {
-    if (!(command instanceof MachineCommand.ListMachines))
-      libvirt.tools().require(Libvirt.PACKAGE, Libvirt.PROGRAM);
+  public Reply handle(VmCommand command)
+      throws BackstayException, IOException, InterruptedException {
+    if (!(command instanceof VmCommand.ListVms))
+      libvirt.tools().requireInstalled(Libvirt.PACKAGE, Libvirt.PROGRAM);
     return switch (command) {
-      case MachineCommand.ListMachines list -> list(list);
-      case MachineCommand.IncludeMachine include -> new Reply.MachineAccepted(include(include));
-      case MachineCommand.ExcludeMachine exclude -> {
+      case VmCommand.ListVms list -> list(list);
+      case VmCommand.IncludeVm include -> new Reply.VmIncluded(include(include));
+      case VmCommand.ExcludeVm exclude -> {
         settings.update(all -> {
-          String key = exclude.uuid().orElse(MachineSettings.ALL);
+          String key = exclude.uuid().orElse(VmSettingsStore.ALL);
           var before =
-              all.choice(key).orElse(MachineSettings.Choice.INCLUDED.named(exclude.name()));
-          all.choices().put(key, before.including(false));
+              all.choice(key)
+                  .orElse(VmSettingsStore.BackupSelection.INCLUDED.withName(exclude.name()));
+          all.choices().put(key, before.withIncluded(false));
         });
         yield new Reply.Done();
       }
-      case MachineCommand.PreviewMachine preview ->
-          new Reply.MachinePlanned(restores.preview(preview));
-      case MachineCommand.PrepareMachine prepare ->
-          new Reply.MachinePlanned(restores.prepare(prepare));
-      case MachineCommand.LaunchMachine launch -> restores.launch(launch.run());
-      case MachineCommand.AbandonMachine abandon -> {
+      case VmCommand.PreviewVmRestore preview ->
+          new Reply.VmRestorePlanned(restores.preview(preview));
+      case VmCommand.PrepareVmRestore prepare ->
+          new Reply.VmRestorePlanned(restores.prepare(prepare));
+      case VmCommand.LaunchVm launch -> restores.launch(launch.run());
+      case VmCommand.AbortVmRestore abandon -> {
         restores.abandon(abandon.run());
         yield new Reply.Done();
       }
     };
   }
 
-  private Reply.Machines list(MachineCommand.ListMachines list)
-      throws IOException, InterruptedException {
-    if (!libvirt.tools().has(Libvirt.PROGRAM))
-      return Reply.Machines.unknown("virsh is not installed", false, List.of());
-    Coverage coverage;
+  private Reply.Vms list(VmCommand.ListVms list) throws IOException, InterruptedException {
+    if (!libvirt.tools().isInstalled(Libvirt.PROGRAM))
+      return Reply.Vms.unknown("virsh is not installed", false, List.of());
+    VmCoverageResolver coverage;
     try {
-      coverage = coverage(list.fresh() ? inventory.fresh() : inventory.recent());
+      coverage = coverage(list.fresh() ? inventory.listFresh() : inventory.listCached());
     } catch (IOException e) {
-      return Reply.Machines.unknown(String.valueOf(e.getMessage()), true, restores.launched());
+      return Reply.Vms.unknown(String.valueOf(e.getMessage()), true, restores.activeJobs());
     }
-    Collection<ProtectionRecord> records = records();
-    remember(coverage, MachineVolumes.in(records).values());
+    Collection<VolumeRecord> records = records();
+    updateChoices(coverage, VmVolumes.groupByPrefix(records).values());
     List<String> detached =
-        coverage.troubles(own.get()).entrySet().stream()
+        coverage.problems(own.get()).entrySet().stream()
             .filter(one -> one.getValue().kind() == ReportedProblem.Kind.DETACHED)
             .map(Map.Entry::getKey)
             .toList();
-    return new Reply.Machines(
-        coverage.facts(records),
+    return new Reply.Vms(
+        coverage.vmInfo(records),
         detached,
         Optional.empty(),
         true,
-        restores.launched(),
+        restores.activeJobs(),
         settings.get().rehearsals());
   }
 
-  private Coverage coverage(List<Inventory.Seen> present) {
-    return new Coverage(self.name(), present, settings.get());
+  private VmCoverageResolver coverage(List<VmInventory.VmEntry> present) {
+    return new VmCoverageResolver(self.name(), present, settings.get());
   }
 
-  private Collection<ProtectionRecord> records() throws IOException, InterruptedException {
+  private Collection<VolumeRecord> records() throws IOException, InterruptedException {
     return self.servers().catalog().volumes().values();
   }
 
   /** Records each VM's present name, and the choices that it has inherited. */
-  private void remember(Coverage coverage, Collection<MachineVolumes> known) throws IOException {
+  private void updateChoices(VmCoverageResolver coverage, Collection<VmVolumes> known)
+      throws IOException {
     settings.update(all -> {
-      Coverage now = new Coverage(self.name(), coverage.present(), all);
-      for (Inventory.Seen seen : now.present()) {
-        Optional<MachineVolumes> volumes =
-            now.volumesOf(seen.machine(), known).filter(one -> one.storage().equals(self.name()));
+      VmCoverageResolver now = new VmCoverageResolver(self.name(), coverage.present(), all);
+      for (VmInventory.VmEntry vmEntry : now.present()) {
+        Optional<VmVolumes> volumes =
+            now.volumesOf(vmEntry.vm(), known).filter(one -> one.storage().equals(self.name()));
         if (volumes.isPresent())
-          now.choice(seen.machine(), volumes)
-              .ifPresent(choice -> all.choices().put(seen.machine().uuid(), choice));
+          now.choice(vmEntry.vm(), volumes)
+              .ifPresent(
+                  backupSelection -> all.choices().put(vmEntry.vm().uuid(), backupSelection));
       }
     });
   }
 
   @Override
-  public Map<String, ReportedProblem> troubles(List<ProtectionRecord> disks)
+  public Map<String, ReportedProblem> problems(List<VolumeRecord> disks)
       throws InterruptedException {
     if (disks.isEmpty()) return Map.of();
     try {
-      return coverage(inventory.recent()).troubles(own.get());
+      return coverage(inventory.listCached()).problems(own.get());
     } catch (IOException e) {
       return Map.of(); // The listing of the VMs reports this once for the whole host.
     }
   }
 
   private boolean isApproved(String volume, String path) throws IOException, InterruptedException {
-    Optional<VmDisk> disk = VmDisk.at(path);
-    if (disk.isEmpty()) return restores.expects(volume, path);
-    return wants(inventory.recent(), volume, disk.get())
-        || wants(inventory.fresh(), volume, disk.get());
+    Optional<VmDisk> disk = VmDisk.parse(path);
+    if (disk.isEmpty()) return restores.isExpectedTarget(volume, path);
+    return isIncluded(inventory.listCached(), volume, disk.get())
+        || isIncluded(inventory.listFresh(), volume, disk.get());
   }
 
-  private boolean wants(List<Inventory.Seen> present, String volume, VmDisk disk)
+  private boolean isIncluded(List<VmInventory.VmEntry> present, String volume, VmDisk disk)
       throws IOException, InterruptedException {
-    return coverage(present).facts(records()).stream()
-        .filter(
-            vm -> vm.uuid().equals(disk.uuid()) && vm.coverage() == MachineFacts.Coverage.INCLUDED)
-        .filter(vm -> volume.equals(MachineVolumes.volume(vm.prefix(), disk.target())))
-        .anyMatch(vm -> disk.isDefinition() || vm.wanted().contains(disk));
+    return coverage(present).vmInfo(records()).stream()
+        .filter(vm -> vm.uuid().equals(disk.uuid()) && vm.coverage() == VmInfo.Coverage.INCLUDED)
+        .filter(vm -> volume.equals(VmVolumes.volume(vm.prefix(), disk.target())))
+        .anyMatch(vm -> disk.isDefinition() || vm.includedDisks().contains(disk));
   }
 
   /** Checks everything before it records anything, and returns warnings. */
-  private List<String> include(MachineCommand.IncludeMachine wanted)
-      throws RefusedException, IOException, InterruptedException {
+  private List<String> include(VmCommand.IncludeVm wanted)
+      throws BackstayException, IOException, InterruptedException {
     if (wanted.scratch().isPresent()) requireScratch(Path.of(wanted.scratch().get()));
-    String key = wanted.uuid().orElse(MachineSettings.ALL);
-    MachineSettings.Choice before =
-        settings.get().choice(key).orElse(MachineSettings.Choice.INCLUDED);
+    String key = wanted.uuid().orElse(VmSettingsStore.ALL);
+    VmSettingsStore.BackupSelection before =
+        settings.get().choice(key).orElse(VmSettingsStore.BackupSelection.INCLUDED);
     Set<String> excluded = new TreeSet<>(wanted.excluded());
     List<String> warnings = new ArrayList<>();
     if (wanted.uuid().isPresent()) {
-      Coverage coverage = coverage(inventory.fresh());
-      Inventory.Seen seen =
+      VmCoverageResolver coverage = coverage(inventory.listFresh());
+      VmInventory.VmEntry vmEntry =
           coverage
               .find(key)
               .orElseThrow(() ->
-                  new RefusedException(
-                      RefusalCode.NOT_FOUND, "libvirt no longer has the VM " + key));
-      VirtualMachine machine = seen.machine();
+                  new BackstayException(
+                      ErrorCode.NOT_FOUND, "libvirt no longer has the VM " + key));
+      VirtualMachine vm = vmEntry.vm();
       before =
           coverage
-              .choice(machine, coverage.volumesOf(machine, MachineVolumes.in(records()).values()))
-              .orElse(before.named(machine.name()));
-      excluded.addAll(wanted.only().isEmpty() ? before.excluded() : others(machine, wanted.only()));
-      requireKnown(seen, wanted, before);
-      for (VirtualMachine.Disk disk : machine.disks())
-        if (!excluded.contains(disk.target())) warnings.addAll(examine(seen, disk));
+              .choice(vm, coverage.volumesOf(vm, VmVolumes.groupByPrefix(records()).values()))
+              .orElse(before.withName(vm.name()));
+      excluded.addAll(
+          wanted.only().isEmpty() ? before.excluded() : otherTargets(vm, wanted.only()));
+      requireKnown(vmEntry, wanted, before);
+      for (VirtualMachine.Disk disk : vm.disks())
+        if (!excluded.contains(disk.target())) warnings.addAll(examine(vmEntry, disk));
     }
-    var choice =
-        new MachineSettings.Choice(
+    var backupSelection =
+        new VmSettingsStore.BackupSelection(
             before.name(),
             true,
             excluded,
@@ -281,12 +286,12 @@ public final class Hypervisor implements MachineHost {
             wanted.scratchBytesMax().isPresent()
                 ? wanted.scratchBytesMax()
                 : before.scratchBytesMax());
-    settings.update(all -> all.choices().put(key, choice));
+    settings.update(all -> all.choices().put(key, backupSelection));
     return warnings;
   }
 
-  private static List<String> others(VirtualMachine machine, List<String> targets) {
-    return machine.disks().stream()
+  private static List<String> otherTargets(VirtualMachine vm, List<String> targets) {
+    return vm.disks().stream()
         .map(VirtualMachine.Disk::target)
         .filter(target -> !targets.contains(target))
         .toList();
@@ -294,66 +299,68 @@ public final class Hypervisor implements MachineHost {
 
   /** A mistyped name would exclude the wrong disks, or nothing. */
   private void requireKnown(
-      Inventory.Seen seen, MachineCommand.IncludeMachine wanted, MachineSettings.Choice before)
-      throws RefusedException, IOException {
-    List<String> disks = others(seen.machine(), List.of());
+      VmInventory.VmEntry vmEntry,
+      VmCommand.IncludeVm wanted,
+      VmSettingsStore.BackupSelection before)
+      throws BackstayException, IOException {
+    List<String> disks = otherTargets(vmEntry.vm(), List.of());
     Set<String> parts = new TreeSet<>(disks);
     parts.addAll(before.excluded());
     parts.addAll(List.of("nvram", "tpm"));
-    parts.addAll(libvirt.definition(seen.machine().uuid()).media().keySet());
-    seen.accessories().omissions().forEach(omission -> parts.add(omission.part()));
+    parts.addAll(libvirt.persistentDefinition(vmEntry.vm().uuid()).media().keySet());
+    vmEntry.stateFiles().omissions().forEach(omittedDevice -> parts.add(omittedDevice.part()));
     Optional<String> unknown =
         Stream.concat(
                 wanted.only().stream().filter(target -> !disks.contains(target)),
                 wanted.excluded().stream().filter(part -> !parts.contains(part)))
             .findFirst();
     if (unknown.isEmpty()) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.BAD_INPUT,
-                "%s has no disk or part '%s'".formatted(seen.machine().name(), unknown.get()))
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT,
+                "%s has no disk or part '%s'".formatted(vmEntry.vm().name(), unknown.get()))
             .found("its writable disks are " + String.join(", ", disks))
             .next("see: backstay vm list"));
   }
 
-  private List<String> examine(Inventory.Seen seen, VirtualMachine.Disk disk)
-      throws RefusedException, IOException {
-    VirtualMachine machine = seen.machine();
+  private List<String> examine(VmInventory.VmEntry vmEntry, VirtualMachine.Disk disk)
+      throws BackstayException, IOException {
+    VirtualMachine vm = vmEntry.vm();
     String leaveOut = "or leave the disk out with --exclude " + disk.target();
-    if (seen.problems().containsKey(disk.target()))
-      throw unreadable(machine, seen.problems().get(disk.target()), "fix this, " + leaveOut);
+    if (vmEntry.problems().containsKey(disk.target()))
+      throw unreadableError(vm, vmEntry.problems().get(disk.target()), "fix this, " + leaveOut);
     List<String> warnings = new ArrayList<>();
     if (disk.isEncrypted())
       warnings.add(
           "%s is encrypted, but its backups and restored copies are not: they contain the data as the guest sees it"
               .formatted(disk.target()));
     try {
-      StoppedDisks.examine(libvirt, machine, disk);
+      StoppedVmDisks.requireReadable(libvirt, vm, disk);
     } catch (CannotFreezeException e) {
-      if (!machine.isRunning())
-        throw unreadable(machine, e.getMessage(), e.next() + "; " + leaveOut);
+      if (!vm.isRunning())
+        throw unreadableError(vm, e.getMessage(), e.nextStep() + "; " + leaveOut);
       warnings.add("backups will fail while the VM is off. " + e.getMessage());
     }
     return warnings;
   }
 
-  private static RefusedException unreadable(VirtualMachine machine, String found, String next) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "a disk cannot be backed up")
-            .attempted("add the virtual machine " + machine.name())
+  private static BackstayException unreadableError(VirtualMachine vm, String found, String next) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.UNSUPPORTED, "a disk cannot be backed up")
+            .attempted("add the virtual machine " + vm.name())
             .found(found)
             .next(next));
   }
 
-  private void requireScratch(Path directory) throws RefusedException, IOException {
-    NewFiles.requireUsable(libvirt, directory, "--scratch");
+  private void requireScratch(Path directory) throws BackstayException, IOException {
+    VmRestorePaths.requireUsable(libvirt, directory, "--scratch");
     Path trial = Files.createTempFile(directory, ".backstay-", ".trial");
     try {
-      Scratch.allocate(libvirt, trial, 1);
+      BackupScratchFiles.allocate(libvirt, trial, 1);
     } catch (IOException e) {
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.UNUSABLE_PATH, "space cannot be allocated in advance in " + directory)
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNUSABLE_PATH, "space cannot be allocated in advance in " + directory)
               .found(String.valueOf(e.getMessage()))
               .next("use --scratch with a directory on ext4, XFS or btrfs"));
     } finally {

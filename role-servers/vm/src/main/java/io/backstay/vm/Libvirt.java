@@ -2,7 +2,7 @@ package io.backstay.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import io.backstay.model.VmDisk;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.UnusablePathException;
@@ -35,7 +35,7 @@ public final class Libvirt {
   private static final String NEXT = "=====";
 
   /** A call to a VM whose QEMU hangs would otherwise never return. */
-  static final Duration PATIENCE = Duration.ofMinutes(2);
+  static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private static final Pattern QEMU_USER =
       Pattern.compile("<model>dac</model>[^+]*\\+(\\d+):\\+(\\d+)");
@@ -53,78 +53,77 @@ public final class Libvirt {
   private static final QemuCommand KEY_FILE =
       new QemuCommand("qom-get", Map.of("path", "/objects/masterKey0", "property", "file"));
 
-  private final Tools tools;
-  private volatile Optional<Home> home = Optional.empty();
+  private final ProgramRunner tools;
+  private volatile Optional<StateDirectories> stateDirectories = Optional.empty();
 
-  public Libvirt(Tools tools) {
-    this.tools = tools;
+  public Libvirt(ProgramRunner programRunner) {
+    this.tools = programRunner;
   }
 
-  Tools tools() {
+  ProgramRunner tools() {
     return tools;
   }
 
   /** The current definitions of all VMs. Needs two calls, however many VMs there are. */
-  List<Definition> all() throws IOException {
-    return each(uuids().stream().map("dumpxml %s"::formatted).toList(), PATIENCE).stream()
+  List<VmDefinition> listDefinitions() throws IOException {
+    return runBatch(uuids().stream().map("dumpxml %s"::formatted).toList(), TIMEOUT).stream()
         .filter(xml -> !xml.isEmpty()) // undefined in the meantime
-        .map(Definition::new)
+        .map(VmDefinition::new)
         .toList();
   }
 
   /** Runs the commands in one call. The output of a command that fails is empty. */
-  private List<String> each(List<String> commands, Duration patience) throws IOException {
+  private List<String> runBatch(List<String> commands, Duration timeout) throws IOException {
     if (commands.isEmpty()) return List.of();
     // The last command fails if libvirt has gone away, so that this is not taken for a missing VM.
     String line =
         String.join(";echo %s;".formatted(NEXT), commands) + ";echo %s;hostname".formatted(NEXT);
-    List<String> said =
-        Stream.of(virsh(patience, line).split("(?m)^" + NEXT + "$", -1))
-            .map(String::strip)
-            .toList();
-    if (said.size() != commands.size() + 1) throw new IOException("virsh omitted some answers");
-    return said.subList(0, commands.size());
+    List<String> output =
+        Stream.of(virsh(timeout, line).split("(?m)^" + NEXT + "$", -1)).map(String::strip).toList();
+    if (output.size() != commands.size() + 1) throw new IOException("virsh omitted some answers");
+    return output.subList(0, commands.size());
   }
 
   /** The sizes in bytes of those disks that libvirt can open. */
-  Map<VmDisk, Long> sizes(List<VmDisk> disks, Duration patience) throws IOException {
-    List<String> said =
-        each(
+  Map<VmDisk, Long> diskSizes(List<VmDisk> disks, Duration timeout) throws IOException {
+    List<String> output =
+        runBatch(
             disks.stream()
                 .map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target()))
                 .toList(),
-            patience);
+            timeout);
     Map<VmDisk, Long> sizes = new HashMap<>();
     for (int i = 0; i < disks.size(); i++) {
-      Matcher capacity = NUMBER.matcher(said.get(i));
+      Matcher capacity = NUMBER.matcher(output.get(i));
       if (capacity.find()) sizes.put(disks.get(i), Long.parseLong(capacity.group()));
     }
     return sizes;
   }
 
   /** The names of all VMs by UUID. Needs only one call, however many VMs there are. */
-  public Map<String, String> names() throws IOException {
+  public Map<String, String> vmNames() throws IOException {
     Map<String, String> names = new TreeMap<>();
     for (String line : virsh("list", "--all", "--uuid", "--name").lines().toList()) {
       String[] words = line.strip().split("\\s+", 2);
-      if (words.length == 2 && !words[1].startsWith(Rehearsing.NAME)) names.put(words[0], words[1]);
+      if (words.length == 2 && !words[1].startsWith(RehearsalMonitor.NAME))
+        names.put(words[0], words[1]);
     }
     return names;
   }
 
   /** The definition of the VM as it runs now; empty if the host has no such VM. */
-  Optional<Definition> current(String uuid) throws IOException {
-    return ifThere(uuid, () -> new Definition(virsh("dumpxml", uuid)));
+  Optional<VmDefinition> liveDefinition(String uuid) throws IOException {
+    return ifVmExists(uuid, () -> new VmDefinition(virsh("dumpxml", uuid)));
   }
 
-  /** Like {@link #definition}, but empty if the host has no such VM. */
-  Optional<Definition> stored(String uuid) throws IOException {
-    return ifThere(uuid, () -> definition(uuid));
+  /** Like {@link #persistentDefinition}, but empty if the host has no such VM. */
+  Optional<VmDefinition> findPersistentDefinition(String uuid) throws IOException {
+    return ifVmExists(uuid, () -> persistentDefinition(uuid));
   }
 
   /** Empty if the host has no such VM. */
-  Optional<VirtualMachine> machine(String uuid) throws IOException {
-    return ifThere(uuid, () -> VirtualMachine.parse(virsh("dumpxml", uuid)));
+  Optional<VirtualMachine> findVm(String uuid) throws IOException {
+    return ifVmExists(uuid, () -> VirtualMachine.parse(virsh("dumpxml", uuid)));
   }
 
   /**
@@ -133,38 +132,38 @@ public final class Libvirt {
    * @param definition the definition for the VM's next start, but with its current disks
    * @param autostart whether the VM starts when its host boots
    */
-  record Described(
-      VirtualMachine machine, Definition current, Definition definition, boolean autostart) {}
+  record VmDescription(
+      VirtualMachine vm, VmDefinition current, VmDefinition definition, boolean autostart) {}
 
   /** Empty if the host has no such VM. */
-  Optional<Described> describe(String uuid) throws IOException {
+  Optional<VmDescription> describe(String uuid) throws IOException {
     String line =
         "dumpxml %1$s;echo %2$s;list --all --autostart --uuid;echo %2$s;dumpxml %1$s --inactive --security-info"
             .formatted(uuid, NEXT);
-    return ifThere(
+    return ifVmExists(
         uuid,
         () -> {
-          String[] said = virsh(line).split("(?m)^" + NEXT + "$");
-          if (said.length != 3)
+          String[] output = virsh(line).split("(?m)^" + NEXT + "$");
+          if (output.length != 3)
             throw new IOException("virsh returned no definition for VM " + uuid);
-          Definition next = new Definition(said[2].strip());
-          Definition current = new Definition(said[0]);
-          return new Described(
-              VirtualMachine.parse(said[0]),
+          VmDefinition next = new VmDefinition(output[2].strip());
+          VmDefinition current = new VmDefinition(output[0]);
+          return new VmDescription(
+              VirtualMachine.parse(output[0]),
               current,
               next.withTargetsOf(current),
-              said[1].contains(uuid));
+              output[1].contains(uuid));
         });
   }
 
-  private interface Question<T> {
-    T ask() throws IOException;
+  private interface Query<T> {
+    T run() throws IOException;
   }
 
   /** Each {@code virsh} call is slow, so check whether the VM exists only after a failure. */
-  private <T> Optional<T> ifThere(String uuid, Question<T> question) throws IOException {
+  private <T> Optional<T> ifVmExists(String uuid, Query<T> query) throws IOException {
     try {
-      return Optional.of(question.ask());
+      return Optional.of(query.run());
     } catch (IOException e) {
       if (uuids().contains(uuid)) throw e;
       return Optional.empty();
@@ -182,40 +181,41 @@ public final class Libvirt {
    * @return empty if the host has no such VM, or the VM has no such disk
    * @throws UnusablePathException if libvirt responds but cannot open the disk
    */
-  Optional<Long> size(VmDisk disk) throws IOException {
-    String said;
+  Optional<Long> diskSize(VmDisk disk) throws IOException {
+    String output;
     try {
-      said = virsh("domblkinfo", disk.uuid(), disk.target());
+      output = virsh("domblkinfo", disk.uuid(), disk.target());
     } catch (IOException e) {
-      Optional<VirtualMachine> machine = machine(disk.uuid());
-      if (machine.flatMap(virtualMachine -> virtualMachine.disk(disk.target())).isEmpty())
+      Optional<VirtualMachine> vm = findVm(disk.uuid());
+      if (vm.flatMap(virtualMachine -> virtualMachine.disk(disk.target())).isEmpty())
         return Optional.empty();
-      said = sizeAgain(machine.get(), disk);
+      output = retryDiskSize(vm.get(), disk);
     }
-    Matcher capacity = NUMBER.matcher(said);
-    if (!capacity.find()) throw new IOException("virsh did not report the size of " + disk.path());
+    Matcher capacity = NUMBER.matcher(output);
+    if (!capacity.find())
+      throw new IOException("virsh did not report the size of " + disk.pseudoPath());
     return Optional.of(Long.parseLong(capacity.group()));
   }
 
   /** Retries once, because the first attempt may have failed while libvirt was restarting. */
-  private String sizeAgain(VirtualMachine machine, VmDisk disk) throws IOException {
+  private String retryDiskSize(VirtualMachine vm, VmDisk disk) throws IOException {
     try {
       return virsh("domblkinfo", disk.uuid(), disk.target());
     } catch (IOException e) {
-      if (machine(disk.uuid()).isEmpty()) throw e;
+      if (findVm(disk.uuid()).isEmpty()) throw e;
       // libvirt does not look up a pool's volume while the VM is off.
-      VirtualMachine.Disk defined = machine.disk(disk.target()).orElseThrow();
-      if (defined.poolVolume().isPresent() && !machine.isRunning())
-        return Long.toString(sizeOfImage(machine, defined));
+      VirtualMachine.Disk defined = vm.disk(disk.target()).orElseThrow();
+      if (defined.poolVolume().isPresent() && !vm.isRunning())
+        return Long.toString(sizeOfImage(vm, defined));
       throw new UnusablePathException(
           "libvirt cannot open disk %s of VM %s: %s"
-              .formatted(disk.target(), machine.name(), e.getMessage()),
+              .formatted(disk.target(), vm.name(), e.getMessage()),
           e);
     }
   }
 
-  private long sizeOfImage(VirtualMachine machine, VirtualMachine.Disk disk) throws IOException {
-    try (BackingChain image = BackingChain.open(this, machine, disk)) {
+  private long sizeOfImage(VirtualMachine vm, VirtualMachine.Disk disk) throws IOException {
+    try (BackingChain image = BackingChain.open(this, vm, disk)) {
       return image.sizeBytes();
     } catch (CannotFreezeException e) {
       throw new UnusablePathException(e.getMessage(), e);
@@ -223,7 +223,7 @@ public final class Libvirt {
   }
 
   /** The file or block device of a disk; empty for a network disk. */
-  Optional<String> path(VirtualMachine.Disk disk) throws IOException {
+  Optional<String> diskPath(VirtualMachine.Disk disk) throws IOException {
     if (disk.poolVolume().isEmpty()) return disk.source();
     VirtualMachine.PoolVolume volume = disk.poolVolume().get();
     String path = virsh("vol-path", "--pool=" + volume.pool(), "--vol=" + volume.name());
@@ -231,10 +231,10 @@ public final class Libvirt {
     throw new IOException("the pool %s is not on this host".formatted(volume.pool()));
   }
 
-  /** Like {@link #path}, but also empty if the disk's pool is not active. */
-  Optional<String> pathIfKnown(VirtualMachine.Disk disk) {
+  /** Like {@link #diskPath}, but also empty if the disk's pool is not active. */
+  Optional<String> diskPathIfKnown(VirtualMachine.Disk disk) {
     try {
-      return path(disk);
+      return diskPath(disk);
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -245,14 +245,14 @@ public final class Libvirt {
    *
    * @throws CannotFreezeException if the secret is private or has no value
    */
-  String passphrase(VirtualMachine machine, String secret) throws IOException {
+  String passphrase(VirtualMachine vm, String secret) throws IOException {
     try {
       return virsh("secret-get-value", secret);
     } catch (IOException e) {
-      if (machine(machine.uuid()).isEmpty()) throw e;
+      if (findVm(vm.uuid()).isEmpty()) throw e;
       throw new CannotFreezeException(
           "libvirt will not reveal the secret for an encrypted disk of VM %s: %s"
-              .formatted(machine.name(), e.getMessage()),
+              .formatted(vm.name(), e.getMessage()),
           "start the VM so that its QEMU can read the disk, or define the secret with"
               + " private='no'");
     }
@@ -267,8 +267,8 @@ public final class Libvirt {
   /**
    * A running VM's private directory. It holds libvirt's key, and QEMU may create sockets in it.
    */
-  Path directory(String uuid) throws IOException {
-    String key = qemu(uuid, KEY_FILE).getFirst().asText();
+  Path vmDirectory(String uuid) throws IOException {
+    String key = sendQmp(uuid, KEY_FILE).getFirst().asText();
     return Path.of(key).getParent();
   }
 
@@ -280,36 +280,39 @@ public final class Libvirt {
    * @return the response to each command
    * @throws IOException with the first error
    */
-  List<JsonNode> qemu(String uuid, QemuCommand... commands) throws IOException {
+  List<JsonNode> sendQmp(String uuid, QemuCommand... commands) throws IOException {
     if (commands.length == 0) return List.of(); // virsh would wait for input
     return answers(virsh(line(uuid, commands)), commands);
   }
 
   /**
-   * @param answers QEMU's responses to the commands, which were sent right after describing the VM
+   * @param responses QEMU's responses to the commands, which were sent right after describing the
+   *     VM
    */
-  record Seen(VirtualMachine machine, List<JsonNode> answers) {}
+  record QmpResult(VirtualMachine vm, List<JsonNode> responses) {}
 
-  /** Like {@link #qemu}, but also describes the VM in the same call. */
-  Seen see(String uuid, QemuCommand... commands) throws IOException {
-    String[] said =
+  /** Like {@link #sendQmp}, but also describes the VM in the same call. */
+  QmpResult describeAndSendQmp(String uuid, QemuCommand... commands) throws IOException {
+    String[] output =
         virsh("dumpxml %s;echo %s;%s".formatted(uuid, NEXT, line(uuid, commands)))
             .split("\\R" + NEXT + "\\R", 2);
-    if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
-    return new Seen(VirtualMachine.parse(said[0]), answers(said[1], commands));
+    if (output.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
+    return new QmpResult(VirtualMachine.parse(output[0]), answers(output[1], commands));
   }
 
   private static String line(String uuid, QemuCommand... commands) throws IOException {
     StringBuilder line = new StringBuilder();
     for (QemuCommand command : commands)
       line.append(
-          "qemu-monitor-command %s '%s';".formatted(uuid, Cbor.json().writeValueAsString(command)));
+          "qemu-monitor-command %s '%s';"
+              .formatted(uuid, Cbor.jsonMapper().writeValueAsString(command)));
     return line.toString();
   }
 
-  private static List<JsonNode> answers(String said, QemuCommand... commands) throws IOException {
+  private static List<JsonNode> answers(String output, QemuCommand... commands) throws IOException {
     List<JsonNode> answers = new ArrayList<>();
-    try (MappingIterator<JsonNode> all = Cbor.json().readerFor(JsonNode.class).readValues(said)) {
+    try (MappingIterator<JsonNode> all =
+        Cbor.jsonMapper().readerFor(JsonNode.class).readValues(output)) {
       while (all.hasNext()) answers.add(all.next());
     }
     for (int i = 0; i < commands.length; i++)
@@ -323,8 +326,8 @@ public final class Libvirt {
   }
 
   /** The definition for the VM's next start, including its display passwords. */
-  Definition definition(String uuid) throws IOException {
-    return new Definition(virsh("dumpxml", uuid, "--inactive", "--security-info"));
+  VmDefinition persistentDefinition(String uuid) throws IOException {
+    return new VmDefinition(virsh("dumpxml", uuid, "--inactive", "--security-info"));
   }
 
   /** Whether the guest shut itself down rather than being killed. */
@@ -340,16 +343,16 @@ public final class Libvirt {
   }
 
   /** Creates a stopped virtual machine, or updates the one with the same UUID. */
-  void define(Definition definition) throws IOException {
+  void define(VmDefinition definition) throws IOException {
     withFile("define", definition);
   }
 
   /** Starts a VM that libvirt forgets when it stops. */
-  void create(Definition definition) throws IOException {
+  void startTransient(VmDefinition definition) throws IOException {
     withFile("create", definition);
   }
 
-  private void withFile(String command, Definition definition) throws IOException {
+  private void withFile(String command, VmDefinition definition) throws IOException {
     Path file = Files.createTempFile("backstay-", ".xml");
     try {
       Files.writeString(file, definition.xml());
@@ -370,7 +373,7 @@ public final class Libvirt {
   /** Makes QEMU write what it has cached for a disk of a running VM. */
   void flush(String uuid, VirtualMachine.Disk disk) throws IOException {
     String command = "qemu-io libvirt-%s-format flush".formatted(disk.index().orElseThrow());
-    qemu(uuid, new QemuCommand("human-monitor-command", Map.of("command-line", command)));
+    sendQmp(uuid, new QemuCommand("human-monitor-command", Map.of("command-line", command)));
   }
 
   /** Starts the VM's QEMU, but not its guest. */
@@ -380,8 +383,8 @@ public final class Libvirt {
 
   /** Whether the VM is paused, and its guest has not read anything since QEMU started. */
   boolean isPausedSinceStart(String uuid) throws IOException {
-    String said = virsh("domstats", "--state", "--block", uuid);
-    return said.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(said).find();
+    String output = virsh("domstats", "--state", "--block", uuid);
+    return output.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(output).find();
   }
 
   /** Switches the VM off, like a power failure. */
@@ -395,17 +398,17 @@ public final class Libvirt {
   }
 
   /** Begins to copy a disk's data from its backing file into its own file while the VM runs. */
-  void pull(VmDisk disk) throws IOException {
+  void startBlockPull(VmDisk disk) throws IOException {
     virsh("blockpull", disk.uuid(), disk.target());
   }
 
   /** The position of the disk's block job in bytes; empty if there is no job. */
-  Optional<Long> pulled(VmDisk disk) throws IOException {
+  Optional<Long> blockPullPosition(VmDisk disk) throws IOException {
     Matcher position = POSITION.matcher(virsh("blockjob", disk.uuid(), disk.target(), "--raw"));
     return position.find() ? Optional.of(Long.parseLong(position.group(1))) : Optional.empty();
   }
 
-  boolean agentAnswers(String uuid) throws InterruptedIOException {
+  boolean isAgentResponding(String uuid) throws InterruptedIOException {
     return succeeds("qemu-agent-command", uuid, "--timeout", "2", "{\"execute\":\"guest-ping\"}");
   }
 
@@ -423,21 +426,20 @@ public final class Libvirt {
   }
 
   /** Whether this host's QEMU has the machine type. libvirt runs the emulator to find out. */
-  boolean supports(String type, String emulator, String machine) throws InterruptedIOException {
+  boolean supportsMachineType(String type, String emulator, String vm)
+      throws InterruptedIOException {
     return succeeds(
-        "domcapabilities",
-        "--virttype=" + type,
-        "--emulatorbin=" + emulator,
-        "--machine=" + machine);
+        "domcapabilities", "--virttype=" + type, "--emulatorbin=" + emulator, "--machine=" + vm);
   }
 
-  record User(int uid, int gid) {}
+  record QemuUser(int uid, int gid) {}
 
   /** The account of the QEMU processes; empty if they run as the user who owns the VMs. */
-  Optional<User> qemuUser() throws IOException {
+  Optional<QemuUser> qemuUser() throws IOException {
     Matcher user = QEMU_USER.matcher(virsh("capabilities"));
     return user.find()
-        ? Optional.of(new User(Integer.parseInt(user.group(1)), Integer.parseInt(user.group(2))))
+        ? Optional.of(
+            new QemuUser(Integer.parseInt(user.group(1)), Integer.parseInt(user.group(2))))
         : Optional.empty();
   }
 
@@ -447,22 +449,22 @@ public final class Libvirt {
    * @param nvram holds NAME_VARS.fd, unless a definition names another file
    * @param tpm holds a directory for each UUID
    */
-  record Home(Path nvram, Path tpm) {}
+  record StateDirectories(Path nvram, Path tpm) {}
 
-  Home home() throws IOException {
-    if (home.isPresent()) return home.get();
+  StateDirectories stateDirectories() throws IOException {
+    if (stateDirectories.isPresent()) return stateDirectories.get();
     Path system = Path.of("/var/lib/libvirt");
     Path session =
         Optional.ofNullable(System.getenv("XDG_CONFIG_HOME"))
             .map(Path::of)
             .orElse(Path.of(System.getProperty("user.home"), ".config"))
             .resolve("libvirt/qemu");
-    home =
+    stateDirectories =
         Optional.of(
             virsh("uri").contains("/system")
-                ? new Home(system.resolve("qemu/nvram"), system.resolve("swtpm"))
-                : new Home(session.resolve("nvram"), session.resolve("swtpm")));
-    return home.get();
+                ? new StateDirectories(system.resolve("qemu/nvram"), system.resolve("swtpm"))
+                : new StateDirectories(session.resolve("nvram"), session.resolve("swtpm")));
+    return stateDirectories.get();
   }
 
   private boolean succeeds(String... arguments) throws InterruptedIOException {
@@ -477,11 +479,11 @@ public final class Libvirt {
   }
 
   private String virsh(String... arguments) throws IOException {
-    return virsh(PATIENCE, arguments);
+    return virsh(TIMEOUT, arguments);
   }
 
-  private String virsh(Duration patience, String... arguments) throws IOException {
-    Stream<String> limit = Stream.of("--verbose", patience.toSeconds() + "s", tools.path(PROGRAM));
+  private String virsh(Duration timeout, String... arguments) throws IOException {
+    Stream<String> limit = Stream.of("--verbose", timeout.toSeconds() + "s", tools.path(PROGRAM));
     return run("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
   }
 

@@ -16,13 +16,13 @@ record OverlayCheck(Libvirt libvirt, Path file) {
    * The evidence that the archive is no longer needed: the file names no backing file, and every
    * range that it does not contain is a hole in the point. Reads only metadata.
    */
-  boolean isComplete(BorrowedDisk point) throws IOException {
-    JsonNode info = Cbor.json().readTree(qemuImg("info"));
+  boolean isComplete(RemotePointDisk point) throws IOException {
+    JsonNode info = Cbor.jsonMapper().readTree(qemuImg("info"));
     if (info.has("backing-filename")) return false;
     for (long start = 0; start < point.sizeBytes(); start += WINDOW_BYTES) {
       String map = qemuImg("map", "--start-offset=" + start, "--max-length=" + WINDOW_BYTES);
       try (MappingIterator<JsonNode> extents =
-          Cbor.json().readerFor(JsonNode.class).readValues(map)) {
+          Cbor.jsonMapper().readerFor(JsonNode.class).readValues(map)) {
         while (extents.hasNext()) {
           JsonNode extent = extents.next();
           long from = extent.path("start").asLong();

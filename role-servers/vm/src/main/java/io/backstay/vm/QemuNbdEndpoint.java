@@ -1,9 +1,9 @@
 package io.backstay.vm;
 
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -28,21 +28,21 @@ final class QemuNbdEndpoint implements NbdEndpoint {
 
   private final Path socket;
   private final Path flag;
-  private final Time time;
-  private final Guard lock = new Guard();
+  private final Env env;
+  private final CloseableLock lock = new CloseableLock();
 
-  QemuNbdEndpoint(Path socket, Path flag, Time time) {
+  QemuNbdEndpoint(Path socket, Path flag, Env env) {
     this.socket = socket;
     this.flag = flag;
-    this.time = time;
+    this.env = env;
   }
 
   @Override
   public <T> T connect(Handshake<T> handshake) throws IOException {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-      Gate done = time.gate();
-      time.fork("limit a handshake with QEMU", () -> closeUnless(done, channel));
+      WakeSignal done = env.newSignal();
+      env.fork("limit a handshake with QEMU", () -> closeUnless(done, channel));
       try {
         Files.createFile(flag);
         channel.connect(UnixDomainSocketAddress.of(socket));
@@ -51,13 +51,13 @@ final class QemuNbdEndpoint implements NbdEndpoint {
         channel.close();
         throw e;
       } finally {
-        done.open();
+        done.signal();
         Files.deleteIfExists(flag);
       }
     }
   }
 
-  private void closeUnless(Gate done, SocketChannel channel) {
+  private void closeUnless(WakeSignal done, SocketChannel channel) {
     try {
       if (!done.await(HANDSHAKE_TIMEOUT)) channel.close();
     } catch (IOException e) {

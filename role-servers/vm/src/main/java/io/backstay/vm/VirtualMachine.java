@@ -72,11 +72,11 @@ record VirtualMachine(
   static VirtualMachine parse(String xml) throws IOException {
     Element domain = root(xml);
     List<Disk> disks = new ArrayList<>();
-    for (Element disk : Definition.drives(domain).values())
+    for (Element disk : VmDefinition.drives(domain).values())
       if (isWritable(disk)) disks.add(disk(disk));
     boolean hasAgent =
         elements(domain, "channel").stream()
-            .flatMap(channel -> attribute(first(channel, "target"), "name").stream())
+            .flatMap(channel -> attribute(firstChild(channel, "target"), "name").stream())
             .anyMatch(AGENT::equals);
     return new VirtualMachine(
         text(domain, "name"), text(domain, "uuid"), domain.hasAttribute("id"), hasAgent, disks);
@@ -86,33 +86,33 @@ record VirtualMachine(
   static boolean isWritable(Element disk) {
     String device = disk.getAttribute("device");
     boolean isDisk = device.isEmpty() || device.equals("disk") || device.equals("lun");
-    return isDisk && first(disk, "readonly").isEmpty();
+    return isDisk && firstChild(disk, "readonly").isEmpty();
   }
 
   private static Disk disk(Element disk) {
-    Optional<Element> source = first(disk, "source");
+    Optional<Element> source = firstChild(disk, "source");
     Optional<String> path = path(disk);
     Optional<PoolVolume> poolVolume =
         attribute(source, "pool")
             .flatMap(pool -> attribute(source, "volume").map(name -> new PoolVolume(pool, name)));
     List<Image> backing = new ArrayList<>();
-    Optional<Element> below = first(disk, "backingStore");
+    Optional<Element> below = firstChild(disk, "backingStore");
     for (;
         below.flatMap(VirtualMachine::path).isPresent();
-        below = first(below.get(), "backingStore"))
+        below = firstChild(below.get(), "backingStore"))
       backing.add(
           new Image(
               path(below.get()).orElseThrow(),
-              attribute(first(below.get(), "format"), "type").orElse("raw")));
+              attribute(firstChild(below.get(), "format"), "type").orElse("raw")));
     Optional<String> secret =
-        first(disk, "encryption")
-            .or(() -> source.flatMap(node -> first(node, "encryption")))
+        firstChild(disk, "encryption")
+            .or(() -> source.flatMap(node -> firstChild(node, "encryption")))
             .filter(encryption -> encryption.getAttribute("format").equals("luks"))
-            .flatMap(encryption -> attribute(first(encryption, "secret"), "uuid"));
+            .flatMap(encryption -> attribute(firstChild(encryption, "secret"), "uuid"));
     int encryptions = elements(disk, "encryption").size();
     Optional<String> obstacle = Optional.empty();
     if (path.isEmpty() && poolVolume.isEmpty()
-        || below.filter(store -> first(store, "source").isPresent()).isPresent())
+        || below.filter(store -> firstChild(store, "source").isPresent()).isPresent())
       obstacle = Optional.of("it is not defined as a file or device on this host");
     else if (!elements(disk, "slices").isEmpty()) obstacle = Optional.of("it is a slice of a file");
     else if (encryptions > secret.stream().count())
@@ -121,22 +121,22 @@ record VirtualMachine(
               "only LUKS encryption with a secret identified by UUID is supported, and"
                   + " backing files must not be encrypted");
     return new Disk(
-        attribute(first(disk, "target"), "dev").orElse(""),
+        attribute(firstChild(disk, "target"), "dev").orElse(""),
         path,
         poolVolume,
         backing,
         below.isPresent(),
-        attribute(first(disk, "driver"), "type").orElse("raw"),
+        attribute(firstChild(disk, "driver"), "type").orElse("raw"),
         attribute(source, "index"),
-        attribute(first(disk, "alias"), "name"),
-        attribute(first(disk, "driver"), "iothread").isPresent(),
+        attribute(firstChild(disk, "alias"), "name"),
+        attribute(firstChild(disk, "driver"), "iothread").isPresent(),
         encryptions > 0,
         secret,
         obstacle);
   }
 
   private static Optional<String> path(Element diskOrBackingStore) {
-    Optional<Element> source = first(diskOrBackingStore, "source");
+    Optional<Element> source = firstChild(diskOrBackingStore, "source");
     return attribute(source, "file").or(() -> attribute(source, "dev"));
   }
 
@@ -167,7 +167,7 @@ record VirtualMachine(
   }
 
   /** Searches direct children only, because a disk's backing files use the same element names. */
-  static Optional<Element> first(Element parent, String name) {
+  static Optional<Element> firstChild(Element parent, String name) {
     return children(parent).stream().filter(child -> child.getTagName().equals(name)).findFirst();
   }
 
@@ -179,6 +179,6 @@ record VirtualMachine(
   }
 
   static String text(Element parent, String name) {
-    return first(parent, name).map(Element::getTextContent).orElse("");
+    return firstChild(parent, name).map(Element::getTextContent).orElse("");
   }
 }

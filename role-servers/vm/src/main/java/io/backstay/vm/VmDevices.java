@@ -1,14 +1,14 @@
 package io.backstay.vm;
 
-import io.backstay.device.HiddenDisks;
-import io.backstay.hook.Hooks;
-import io.backstay.lvm.LvmSnapshots;
+import io.backstay.device.UdevDiskHider;
+import io.backstay.hook.HookRegistry;
+import io.backstay.lvm.LvmSnapshotter;
 import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.DeviceProvider;
 import io.backstay.seam.DeviceStack;
-import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.UnusablePathException;
 import io.backstay.wire.Cbor;
@@ -26,21 +26,21 @@ import java.util.Set;
  * {@code /vm:UUID/vda}. A disk of a VM is read-only, and can be read only through a point-in-time
  * view.
  */
-final class VmDevices implements Devices {
+final class VmDevices implements DeviceProvider {
   private static final Path DEFINITIONS = Path.of("/etc/libvirt/qemu");
 
-  private final Devices files;
-  private final HiddenDisks hiddenDisks;
-  private final Hooks hooks;
+  private final DeviceProvider files;
+  private final UdevDiskHider hiddenDisks;
+  private final HookRegistry hooks;
   private final Libvirt libvirt;
-  private final Cuts cuts;
-  private final LvmSnapshots snapshots;
-  private final Inventory inventory;
-  private final Approvals approvals;
+  private final VmCutRegistry cuts;
+  private final LvmSnapshotter snapshots;
+  private final VmInventory inventory;
+  private final ApprovalCheck approvals;
 
-  /** See {@link Devices#isApproved}. */
-  interface Approvals {
-    boolean cover(String volume, String path) throws IOException, InterruptedException;
+  /** See {@link DeviceProvider#isPathApproved}. */
+  interface ApprovalCheck {
+    boolean isApproved(String volume, String path) throws IOException, InterruptedException;
   }
 
   /**
@@ -48,14 +48,14 @@ final class VmDevices implements Devices {
    * @param hooks commands to run before and after the backup moment
    */
   VmDevices(
-      Devices files,
+      DeviceProvider files,
       Libvirt libvirt,
-      Hooks hooks,
-      Cuts cuts,
-      LvmSnapshots snapshots,
-      HiddenDisks hiddenDisks,
-      Inventory inventory,
-      Approvals approvals) {
+      HookRegistry hooks,
+      VmCutRegistry cuts,
+      LvmSnapshotter snapshots,
+      UdevDiskHider hiddenDisks,
+      VmInventory inventory,
+      ApprovalCheck approvals) {
     this.files = files;
     this.hiddenDisks = hiddenDisks;
     this.hooks = hooks;
@@ -67,33 +67,34 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public boolean isApproved(String volume, String path) throws IOException, InterruptedException {
-    return approvals.cover(volume, path);
+  public boolean isPathApproved(String volume, String path)
+      throws IOException, InterruptedException {
+    return approvals.isApproved(volume, path);
   }
 
   private static void requireFile(String path) throws UnusablePathException {
-    if (VmDisk.at(path).isPresent())
+    if (VmDisk.parse(path).isPresent())
       throw new UnusablePathException(
           path + " is a virtual machine disk and can be read only by a backup");
   }
 
   @Override
-  public DeviceFacts examine(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.at(path);
+  public DeviceInfo examine(String path) throws IOException {
+    Optional<VmDisk> disk = VmDisk.parse(path);
     if (disk.isEmpty()) return files.examine(path);
     Optional<Long> bytes =
         disk.get().isDefinition()
-            ? libvirt.machine(disk.get().uuid()).map(_ -> (long) Bundle.SIZE_BYTES)
-            : libvirt.size(disk.get());
+            ? libvirt.findVm(disk.get().uuid()).map(_ -> (long) VmConfigBundle.SIZE_BYTES)
+            : libvirt.diskSize(disk.get());
     // Like a file, a VM disk can grow, and its volume grows with it.
     return bytes.isEmpty()
-        ? DeviceFacts.absent(path)
-        : new DeviceFacts(path, DeviceFacts.Kind.FILE, bytes.get(), disk.get().identity(), false);
+        ? DeviceInfo.absent(path)
+        : new DeviceInfo(path, DeviceInfo.Kind.FILE, bytes.get(), disk.get().identity(), false);
   }
 
   @Override
   public Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
-    Optional<VmDisk> disk = VmDisk.at(path);
+    Optional<VmDisk> disk = VmDisk.parse(path);
     if (disk.isPresent())
       return Optional.of(cuts.freeze(disk.get(), disk.get().targetsIn(together)));
     Optional<BlockDevice> snapshot = snapshots.take(path);
@@ -101,15 +102,15 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public Optional<String> configuredUser(String path) throws IOException, InterruptedException {
-    DeviceStack disk = files.stack(path);
+  public Optional<String> findConfiguredUse(String path) throws IOException, InterruptedException {
+    DeviceStack disk = files.deviceStack(path);
     for (String source : fstabSources())
       if (sharesBytes(disk, source)) return Optional.of("/etc/fstab mounts " + source);
-    for (VirtualMachine machine : definedMachines())
-      for (VirtualMachine.Disk used : machine.disks())
-        if (libvirt.pathIfKnown(used).filter(source -> sharesBytes(disk, source)).isPresent())
+    for (VirtualMachine vm : definedVms())
+      for (VirtualMachine.Disk used : vm.disks())
+        if (libvirt.diskPathIfKnown(used).filter(source -> sharesBytes(disk, source)).isPresent())
           return Optional.of(
-              "it is disk %s of the virtual machine %s".formatted(used.target(), machine.name()));
+              "it is disk %s of the virtual machine %s".formatted(used.target(), vm.name()));
     return Optional.empty();
   }
 
@@ -117,15 +118,15 @@ final class VmDevices implements Devices {
   private List<String> fstabSources() throws IOException, InterruptedException {
     if (!Files.exists(Path.of("/etc/fstab"))) return List.of();
     String table =
-        libvirt.tools().search("findmnt", "--fstab", "--evaluate", "--json", "--output=SOURCE");
-    return Cbor.json().readTree(table).findValuesAsText("source");
+        libvirt.tools().runSearch("findmnt", "--fstab", "--evaluate", "--json", "--output=SOURCE");
+    return Cbor.jsonMapper().readTree(table).findValuesAsText("source");
   }
 
   /** Many hosts have virsh, but neither a running libvirt nor any guests. */
-  private List<VirtualMachine> definedMachines() throws IOException {
-    if (!libvirt.tools().has(Libvirt.PROGRAM)) return List.of();
+  private List<VirtualMachine> definedVms() throws IOException {
+    if (!libvirt.tools().isInstalled(Libvirt.PROGRAM)) return List.of();
     try {
-      return inventory.fresh().stream().map(Inventory.Seen::machine).toList();
+      return inventory.listFresh().stream().map(VmInventory.VmEntry::vm).toList();
     } catch (IOException e) {
       if (!Files.isReadable(DEFINITIONS)) return List.of();
       try (DirectoryStream<Path> guests = Files.newDirectoryStream(DEFINITIONS, "*.xml")) {
@@ -136,27 +137,27 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public void hide(String volume, String path) throws IOException, InterruptedException {
+  public void hideFromHost(String volume, String path) throws IOException, InterruptedException {
     hiddenDisks.hide(volume, Path.of(path));
   }
 
   private boolean sharesBytes(DeviceStack disk, String other) {
     try {
-      return other.startsWith("/") && disk.overlaps(files.stack(other));
+      return other.startsWith("/") && disk.overlaps(files.deviceStack(other));
     } catch (IOException e) {
       return false; // A path that cannot be examined does not lead to this disk.
     }
   }
 
   @Override
-  public Prepared prepare(String volume) throws IOException {
-    return hooks.run(hook -> hook.volume().equals(volume) && VmDisk.at(hook.device()).isEmpty());
+  public QuiesceHandle quiesce(String volume) throws IOException {
+    return hooks.run(hook -> hook.volume().equals(volume) && VmDisk.parse(hook.device()).isEmpty());
   }
 
   @Override
-  public void forget(String volume) throws IOException, InterruptedException {
+  public void removeHostConfig(String volume) throws IOException, InterruptedException {
     hooks.remove(volume);
-    hiddenDisks.reveal(volume);
+    hiddenDisks.unhide(volume);
   }
 
   @Override
@@ -167,42 +168,42 @@ final class VmDevices implements Devices {
 
   @Override
   public ChangeStamp changeStamp(String path) throws IOException {
-    return VmDisk.at(path).isPresent() ? ChangeStamp.UNKNOWN : files.changeStamp(path);
+    return VmDisk.parse(path).isPresent() ? ChangeStamp.UNKNOWN : files.changeStamp(path);
   }
 
   @Override
   public String deviceIdentity(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.at(path);
+    Optional<VmDisk> disk = VmDisk.parse(path);
     return disk.isPresent() ? disk.get().identity() : files.deviceIdentity(path);
   }
 
   /** For a VM disk, returns the stack of its current file, so other writers avoid that file. */
   @Override
-  public DeviceStack stack(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.at(path);
-    if (disk.isEmpty()) return files.stack(path);
+  public DeviceStack deviceStack(String path) throws IOException {
+    Optional<VmDisk> disk = VmDisk.parse(path);
+    if (disk.isEmpty()) return files.deviceStack(path);
     Optional<String> source =
-        recently(disk.get().uuid())
-            .flatMap(machine -> machine.disk(disk.get().target()))
-            .flatMap(libvirt::pathIfKnown);
+        findCachedVm(disk.get().uuid())
+            .flatMap(vm -> vm.disk(disk.get().target()))
+            .flatMap(libvirt::diskPathIfKnown);
     return source.isPresent()
-        ? files.stack(source.get())
+        ? files.deviceStack(source.get())
         : new DeviceStack(path, Set.of(path), Set.of());
   }
 
   /**
    * Each new use of a path is compared with all VM disks, so one call for each would be too slow.
    */
-  private Optional<VirtualMachine> recently(String uuid) throws IOException {
+  private Optional<VirtualMachine> findCachedVm(String uuid) throws IOException {
     try {
-      for (Inventory.Seen seen : inventory.recent())
-        if (seen.machine().uuid().equals(uuid)) return Optional.of(seen.machine());
+      for (VmInventory.VmEntry vmEntry : inventory.listCached())
+        if (vmEntry.vm().uuid().equals(uuid)) return Optional.of(vmEntry.vm());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
       // The call below reports the reason.
     }
-    return libvirt.machine(uuid);
+    return libvirt.findVm(uuid);
   }
 
   @Override
@@ -218,15 +219,16 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public BlockDevice openAlone(String path, Caching caching) throws IOException {
+  public BlockDevice openExclusive(String path, CacheMode caching) throws IOException {
     requireFile(path);
-    return files.openAlone(path, caching);
+    return files.openExclusive(path, caching);
   }
 
   @Override
-  public BlockDevice openAlone(String path, String identity, Caching caching) throws IOException {
+  public BlockDevice openExclusive(String path, String identity, CacheMode caching)
+      throws IOException {
     requireFile(path);
-    return files.openAlone(path, identity, caching);
+    return files.openExclusive(path, identity, caching);
   }
 
   @Override
@@ -236,9 +238,9 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public boolean cloneAs(String from, String to) throws IOException {
+  public boolean cloneFile(String from, String to) throws IOException {
     requireFile(from);
-    return files.cloneAs(from, to);
+    return files.cloneFile(from, to);
   }
 
   @Override
@@ -262,7 +264,7 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public ByteBuffer memory(int bytes) {
-    return files.memory(bytes);
+  public ByteBuffer allocateBuffer(int bytes) {
+    return files.allocateBuffer(bytes);
   }
 }

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.bucket.LiveStore;
 import io.backstay.cli.LiveGroup;
-import io.backstay.cli.harness.WrittenVolume;
-import io.backstay.device.Tools;
+import io.backstay.cli.harness.WorkloadVolume;
+import io.backstay.device.ProgramRunner;
 import io.backstay.model.BucketAddress;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
@@ -79,7 +79,7 @@ class BucketIT {
     write(100L * MIB, new byte[512]);
     write(0, noise(40 * MIB));
     write(50L * MIB, TEXT.repeat(10_000).getBytes(UTF_8));
-    group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
+    group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
     backUp("full");
   }
 
@@ -112,7 +112,7 @@ class BucketIT {
   }
 
   private void backUp(String kind) throws IOException {
-    long gid = group.succeed("backup", kind, "vol0").required("gid").asLong();
+    long gid = group.runChecked("backup", kind, "vol0").required("gid").asLong();
     points.put(gid, Files.copy(source, directory.resolve("point-" + gid)));
   }
 
@@ -146,7 +146,7 @@ class BucketIT {
         .asLong();
   }
 
-  private void assertLoneRestore(String url, long gid, String... more) throws IOException {
+  private void assertStandaloneRestore(String url, long gid, String... more) throws IOException {
     Path file = directory.resolve("restored");
     List<String> line =
         new ArrayList<>(
@@ -208,7 +208,7 @@ class BucketIT {
     group.kill("w0");
     running.await().fitting("replicate");
     assertThat(versions("site/records/")).hasSize(1);
-    assertLoneRestore(address.url(), 0);
+    assertStandaloneRestore(address.url(), 0);
   }
 
   private List<ObjectVersion> versions(String prefix) {
@@ -238,7 +238,7 @@ class BucketIT {
     group.backstay("verify", "vol0", "--archive", "cloud", "--gid", "1").fitting("verify");
     assertThat(
             group
-                .succeed("drill", "restore", "--volume", "vol0", "--archive", "cloud")
+                .runChecked("drill", "restore", "--volume", "vol0", "--archive", "cloud")
                 .required("bytesCompared")
                 .asLong())
         .isEqualTo(Files.size(source));
@@ -247,21 +247,21 @@ class BucketIT {
   @Test
   @Order(4)
   void aLoggedVolumeIsUploadedAsMergedDiffs() throws Exception {
-    try (WrittenVolume logged = new WrittenVolume(group, "log0", 8L * MIB, random)) {
-      logged.add("--size", "8M");
+    try (WorkloadVolume logged = new WorkloadVolume(group, "log0", 8L * MIB, random)) {
+      logged.addToGroup("--size", "8M");
       logged.writer().write(0, 2 * MIB);
-      group.succeed("backup", "full", "log0");
+      group.runChecked("backup", "full", "log0");
       upload("log0", "cloud");
       logged.writer().write(MIB, 8192);
-      group.succeed("snapshot", "take", "log0");
+      group.runChecked("snapshot", "take", "log0");
       logged.writer().write(MIB + 512, 1536);
-      group.succeed("snapshot", "take", "log0");
+      group.runChecked("snapshot", "take", "log0");
       upload("log0", "cloud");
       Path file = directory.resolve("log0.img");
       withStore("bucket", "restore", address.url(), "log0", "--to", file.toString())
           .fitting("bucket-restore");
       try (InputStream image = Files.newInputStream(file)) {
-        assertThat(logged.writer().difference(image)).isEmpty();
+        assertThat(logged.writer().findDifference(image)).isEmpty();
       }
     }
   }
@@ -273,14 +273,14 @@ class BucketIT {
     try {
       write(0, noise(4096));
       backUp("hash");
-      group.succeed("replicate", "vol0", "--to", "cloud", "--detach");
+      group.runChecked("replicate", "vol0", "--to", "cloud", "--detach");
       write(4096, noise(4096));
       backUp("hash");
       Await.slowlyUntil("a finding", () -> findings().contains("bucket-failing"));
     } finally {
       LiveGroup.signal("CONT", store.pid());
     }
-    group.succeed("run", "wait", "replicate/vol0/cloud");
+    group.runChecked("run", "wait", "replicate/vol0/cloud");
     upload("vol0", "cloud");
     group.backstay("bucket", "check", "cloud").fitting("bucket-check");
     assertThat(findings()).isEmpty();
@@ -292,7 +292,7 @@ class BucketIT {
     Path usb = Files.createDirectory(directory.resolve("usb"));
     withStore("bucket", "add", "usb", usb.toString()).fitting("bucket-add");
     upload("vol0", "usb");
-    group.succeed("retention", "set", "vol0", "--archive", "usb", "--keep-last", "1");
+    group.runChecked("retention", "set", "vol0", "--archive", "usb", "--keep-last", "1");
     Path piece;
     try (Stream<Path> files = Files.walk(usb.resolve("pieces"))) {
       piece = files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
@@ -315,11 +315,11 @@ class BucketIT {
         .as("the archive's own copy is not in doubt")
         .containsExactly("bucket-damaged");
     upload("vol0", "usb");
-    group.succeed("verify", "vol0", "--archive", "usb");
-    assertLoneRestore(usb.toString(), Collections.max(points.keySet()));
+    group.runChecked("verify", "vol0", "--archive", "usb");
+    assertStandaloneRestore(usb.toString(), Collections.max(points.keySet()));
     assertThat(
             group
-                .succeed("retention", "apply", "vol0", "--archive", "usb")
+                .runChecked("retention", "apply", "vol0", "--archive", "usb")
                 .required("removed")
                 .asInt())
         .isPositive();
@@ -328,16 +328,17 @@ class BucketIT {
     assertRefused(
         group.backstay("replicate", "vol0", "--to", "usb"), "not-found", "does not exist");
     group.backstay("bucket", "remove", "usb").fitting("bucket-remove");
-    assertLoneRestore(directory.resolve("unplugged").toString(), Collections.max(points.keySet()));
+    assertStandaloneRestore(
+        directory.resolve("unplugged").toString(), Collections.max(points.keySet()));
   }
 
   private void assertRemovalEndsAnUpload() throws IOException {
     group.addDirectoryBucket("slow", directory);
-    group.succeed("replicate", "vol0", "--to", "slow", "--rate-limit", "64KiB/s", "--detach");
+    group.runChecked("replicate", "vol0", "--to", "slow", "--rate-limit", "64KiB/s", "--detach");
     Await.until(
         "the upload",
-        () -> !group.succeed("bucket", "status", "slow").findValue("volumes").isEmpty());
-    group.succeed("bucket", "remove", "slow");
+        () -> !group.runChecked("bucket", "status", "slow").findValue("volumes").isEmpty());
+    group.runChecked("bucket", "remove", "slow");
     assertRefused(
         group.backstay("run", "wait", "replicate/vol0/slow"),
         "unknown-server",
@@ -396,7 +397,7 @@ class BucketIT {
     attack = Instant.now().truncatedTo(ChronoUnit.SECONDS).plusSeconds(1);
     Await.until("the next second", () -> Instant.now().isAfter(attack));
     write(0, noise(MIB));
-    group.succeed("backup", "hash", "vol0");
+    group.runChecked("backup", "hash", "vol0");
     upload("vol0", "cloud");
     S3Client intruder = store.client();
     for (ObjectVersion object : versions("")) {
@@ -414,7 +415,7 @@ class BucketIT {
       intruder.putObject(
           one -> one.bucket("backups").key("site/%s/x/0123456789abcdef".formatted(prefix)),
           RequestBody.fromString("pay us"));
-    assertThat(group.backstay("bucket", "check", "cloud").exit()).isEqualTo(10);
+    assertThat(group.backstay("bucket", "check", "cloud").exitCode()).isEqualTo(10);
     assertThat(findings()).containsExactly("bucket-tampered");
   }
 
@@ -431,7 +432,7 @@ class BucketIT {
     assertThat(listed.findValues("gid"))
         .extracting(JsonNode::asLong)
         .containsExactlyElementsOf(points.keySet());
-    for (long gid : points.keySet()) assertLoneRestore(address.url(), gid);
+    for (long gid : points.keySet()) assertStandaloneRestore(address.url(), gid);
   }
 
   @Test
@@ -445,21 +446,21 @@ class BucketIT {
     assertThat(Files.mismatch(source, points.get(Collections.max(points.keySet()))))
         .as(recovery.toString())
         .isEqualTo(-1);
-    group.succeed("bucket", "remove", "attic");
+    group.runChecked("bucket", "remove", "attic");
     assertThat(findings()).containsExactlyInAnyOrder("bucket-read-only", "bucket-tampered");
 
-    group.succeed("replicate", "vol0", "--archive", "cloud", "--to", "a0", "--gid", "0");
+    group.runChecked("replicate", "vol0", "--archive", "cloud", "--to", "a0", "--gid", "0");
     Path old = directory.resolve("old.img");
-    group.succeed("restore", "vol0", "--gid", "0", "--to", old.toString());
+    group.runChecked("restore", "vol0", "--gid", "0", "--to", old.toString());
     assertThat(Files.mismatch(old, points.get(0L))).isEqualTo(-1);
     assertRefused(
         group.backstay("replicate", "vol0", "--to", "cloud"), "wrong-state", "bucket resume cloud");
     assertThat(versions("")).hasSize(objects);
 
     group.backstay("bucket", "resume", "cloud").fitting("bucket-add");
-    group.succeed("replicate", "vol0", "--to", "cloud", "--start-at", "newest");
+    group.runChecked("replicate", "vol0", "--to", "cloud", "--start-at", "newest");
     group.backstay("bucket", "check", "cloud", "--acknowledge").fitting("bucket-check");
-    group.succeed("verify", "vol0", "--source");
+    group.runChecked("verify", "vol0", "--source");
     assertThat(findings()).isEmpty();
     String lost =
         withStore("bucket", "points", address.url(), "vol0")
@@ -484,14 +485,14 @@ class BucketIT {
             .fitting("bucket-add");
       write(random.nextInt(30) * (long) MIB, noise(4096));
       backUp("hash");
-      group.succeed("replicate", "vol0", "--to", "rotated", "--start-at", "newest");
+      group.runChecked("replicate", "vol0", "--to", "rotated", "--start-at", "newest");
       newest.put(disk, Collections.max(points.keySet()));
       Files.move(mountPoint, directory.resolve(disk));
     }
 
     for (String disk : newest.keySet())
-      assertLoneRestore(directory.resolve(disk).toString(), newest.get(disk));
-    group.succeed("bucket", "remove", "rotated");
+      assertStandaloneRestore(directory.resolve(disk).toString(), newest.get(disk));
+    group.runChecked("bucket", "remove", "rotated");
   }
 
   @Test
@@ -506,13 +507,13 @@ class BucketIT {
         "already-exists",
         "does not contain its copy");
 
-    new Tools(System.getenv("PATH")).run("cp", "-r", before + "/.", after.toString());
+    new ProgramRunner(System.getenv("PATH")).run("cp", "-r", before + "/.", after.toString());
     withStore("bucket", "add", "moving", after.toString()).fitting("bucket-add");
     write(0, noise(4096));
     backUp("hash");
 
     assertThat(upload("vol0", "moving")).isLessThan(MIB);
-    assertLoneRestore(after.toString(), Collections.max(points.keySet()));
-    group.succeed("bucket", "remove", "moving");
+    assertStandaloneRestore(after.toString(), Collections.max(points.keySet()));
+    group.runChecked("bucket", "remove", "moving");
   }
 }

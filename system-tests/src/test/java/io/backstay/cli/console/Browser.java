@@ -37,7 +37,7 @@ final class Browser implements AutoCloseable {
   static final int NARROW = 390;
 
   private static final Duration WAIT_MAX = Duration.ofMinutes(2);
-  private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Pattern UNFINISHED = Pattern.compile("^\\.|\\.crdownload$");
 
   private final ChromeDriver driver;
@@ -142,7 +142,7 @@ final class Browser implements AutoCloseable {
 
   /** Tries again if an element is missing, covered or has just been replaced. */
   void await(String what, BooleanSupplier condition) {
-    new WebDriverWait(driver, WAIT_MAX, LOOK_EVERY)
+    new WebDriverWait(driver, WAIT_MAX, POLL_INTERVAL)
         .ignoring(WebDriverException.class)
         .withMessage(() ->
             "%s. The page shows:%n%s%n%s"
@@ -199,7 +199,8 @@ final class Browser implements AutoCloseable {
   /** The URLs that the back and forward buttons lead to, and the current one. */
   List<String> history() {
     JsonNode history =
-        Cbor.json().valueToTree(driver.executeCdpCommand("Page.getNavigationHistory", Map.of()));
+        Cbor.jsonMapper()
+            .valueToTree(driver.executeCdpCommand("Page.getNavigationHistory", Map.of()));
     return history.findValuesAsText("url");
   }
 
@@ -224,7 +225,7 @@ final class Browser implements AutoCloseable {
   List<String> requests() throws IOException {
     List<String> urls = new ArrayList<>();
     for (String line : log(LogType.PERFORMANCE)) {
-      JsonNode event = Cbor.json().readTree(line).path("message");
+      JsonNode event = Cbor.jsonMapper().readTree(line).path("message");
       if (event.path("method").asText().equals("Network.requestWillBeSent"))
         urls.add(event.at("/params/request/url").asText());
     }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpServer;
 import io.backstay.cli.LiveGroup;
-import io.backstay.gateway.api.Api;
+import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.host.group.GroupFile;
 import io.backstay.nbd.NbdTools;
@@ -119,12 +119,13 @@ class ConsoleIT {
     group =
         LiveGroup.launched(
             directory.resolve("group"), "--gateways", "2", "--console-url", nginx.url());
-    groupFile = Cbor.json().readValue(group.layout().groupFile().toFile(), GroupFile.class);
+    groupFile = Cbor.jsonMapper().readValue(group.layout().groupFile().toFile(), GroupFile.class);
     nginx.start(address("g0"), address("g1"));
     http = HttpClient.newBuilder().sslContext(nginx.trust()).build();
     addVolumes();
     scriptToken =
-        secret(group.succeed("group", "token", "add", "--may", "see,files").path("token").asText());
+        secret(
+            group.runChecked("group", "token", "add", "--may", "see,files").path("token").asText());
     browser = new Browser(directory);
   }
 
@@ -138,9 +139,9 @@ class ConsoleIT {
     Path large = directory.resolve("large");
     write(large.resolve("folder/large.bin"), LARGE_BYTES, 0);
     addPlain("large", image(large, "80M"));
-    group.succeed("backup", "full", "large");
-    group.succeed("volume", "add", "journal", "--kind", "logged", "--size", "16MiB");
-    group.succeed("backup", "full", "journal");
+    group.runChecked("backup", "full", "large");
+    group.runChecked("volume", "add", "journal", "--kind", "logged", "--size", "16MiB");
+    group.runChecked("backup", "full", "journal");
 
     Path device = directory.resolve("docs.device");
     for (int version = 0; version < 3; version++) {
@@ -154,18 +155,18 @@ class ConsoleIT {
       Path image = image(files, "8M");
       Files.write(device, Files.readAllBytes(image));
       if (version == 0) addPlain("docs", device);
-      group.succeed("backup", "full", "docs");
-      JsonNode point = group.succeed("point", "list", "docs").get(version);
+      group.runChecked("backup", "full", "docs");
+      JsonNode point = group.runChecked("point", "list", "docs").get(version);
       Instant time = Instant.parse(point.path("time").asText());
       backups.add(new Backup(point.path("gid").asLong(), time, files, image));
       // Moments are shown and typed in whole seconds, so leave one second without any point.
       Instant next = secondAfter(time).plusSeconds(1);
-      Await.until("an empty second", () -> group.time().now().isAfter(next));
+      Await.until("an empty second", () -> group.env().now().isAfter(next));
     }
   }
 
   private void addPlain(String name, Path device) {
-    group.succeed("volume", "add", name, "--kind", "plain", "--device", device.toString());
+    group.runChecked("volume", "add", name, "--kind", "plain", "--device", device.toString());
   }
 
   private static void write(Path file, int length, long seed) throws IOException {
@@ -196,7 +197,7 @@ class ConsoleIT {
   }
 
   private String link(String name) {
-    return secret(group.succeed("console", "--name", name).path("url").asText());
+    return secret(group.runChecked("console", "--name", name).path("url").asText());
   }
 
   /** Returns the browser's token. */
@@ -300,7 +301,7 @@ class ConsoleIT {
     for (Instant moment : List.of(after, after.minusSeconds(1))) {
       String target = directory.resolve("unused.img").toString();
       JsonNode plan =
-          group.succeed(
+          group.runChecked(
               "restore",
               "docs",
               "--at",
@@ -335,7 +336,7 @@ class ConsoleIT {
     Path restored =
         Path.of(browser.texts("#restore .target").getFirst().replaceFirst("^[^/]*", ""));
     assertThat(restored)
-        .startsWith(group.layout().restores())
+        .startsWith(group.layout().restoresDirectory())
         .hasSameBinaryContentAs(middle().image());
     assertLogged("restore");
   }
@@ -377,7 +378,7 @@ class ConsoleIT {
   private void assertLogged(String part) {
     String id =
         group
-            .succeed("group", "token", "list")
+            .runChecked("group", "token", "list")
             .valueStream()
             .filter(pass -> pass.path("name").asText().equals("ann"))
             .toList()
@@ -388,7 +389,7 @@ class ConsoleIT {
         "'backstay group log' names the pass %s for %s".formatted(id, part),
         () ->
             group
-                .succeed("group", "log")
+                .runChecked("group", "log")
                 .valueStream()
                 .anyMatch(line ->
                     line.path("user").asText().contains("ann")
@@ -465,7 +466,7 @@ class ConsoleIT {
     assertThat(browser.has("#buckets")).isFalse();
 
     confidential.add(Files.readString(group.addDirectoryBucket("usb", directory)));
-    group.succeed("replicate", "docs", "--to", "usb");
+    group.runChecked("replicate", "docs", "--to", "usb");
 
     browser.awaitText("#buckets [data-name=usb]", "Healthy");
     show("#/volumes/docs");
@@ -480,7 +481,7 @@ class ConsoleIT {
   @Test
   @Order(8)
   void everyPageIsAccessibleAndFitsAPhone() throws IOException {
-    String run = group.succeed("run", "list").get(0).path("workflowId").asText();
+    String run = group.runChecked("run", "list").get(0).path("workflowId").asText();
     Map<String, String> pages = new LinkedHashMap<>();
     pages.put("#/", "#figures");
     pages.put("#/findings", "h1");
@@ -600,7 +601,7 @@ class ConsoleIT {
   @Order(10)
   void revokingAPassOrSigningOutEndsTheOpenPageAndTheToken() throws Exception {
     String revoked = signIn("carl");
-    group.succeed("group", "token", "revoke", "carl");
+    group.runChecked("group", "token", "revoke", "carl");
     browser.awaitText("#sign-in .failure", "revoked");
     assertEnded(revoked);
     assertThat(faults("#sign-in")).isEmpty();
@@ -700,9 +701,9 @@ class ConsoleIT {
   @Order(13)
   void noAnswerAndNoLogContainsASecret() throws Exception {
     Map<String, String> texts = new TreeMap<>();
-    for (Route route : Api.ROUTES)
+    for (Route route : ApiRoutes.ROUTES)
       if (route.method().equals("GET")) texts.put(route.path(), answer(route));
-    texts.put("backstay group log", group.succeed("group", "log", "--last", "1000").toString());
+    texts.put("backstay group log", group.runChecked("group", "log", "--last", "1000").toString());
     texts.put("nginx", Files.readString(nginx.accessLog()));
     List<String> secrets = new ArrayList<>(confidential);
     secrets.add(Path.of(URI.create(groupFile.temporal().uiUrl()).getPath()).getName(0).toString());
@@ -717,7 +718,7 @@ class ConsoleIT {
       }
     }
 
-    assertThat(texts).containsKey(group.layout().log("g0").toString());
+    assertThat(texts).containsKey(group.layout().logFile("g0").toString());
     assertThat(secrets).hasSizeGreaterThan(confidential.size() + groupFile.servers().size());
     texts.forEach((where, text) ->
         assertThat(secrets).as("the secrets in " + where).noneMatch(text::contains));
@@ -733,7 +734,7 @@ class ConsoleIT {
     Map<String, String> values =
         Map.of(
             "id",
-            group.succeed("run", "list").get(0).path("workflowId").asText(),
+            group.runChecked("run", "list").get(0).path("workflowId").asText(),
             "path",
             "/letters/report.bin");
     String query =

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.gateway.Gateways;
-import io.backstay.model.Pass;
+import io.backstay.model.AccessToken;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,8 +28,10 @@ class ConsoleSmokeIT {
     Browser.require();
     try (Gateways group = new Gateways(directory);
         Browser browser = new Browser(directory)) {
-      var pass = new ConsoleClient.NewPass("bob", Set.of(Pass.Right.SEE), "*", Optional.empty());
-      String link = group.console().link(pass, List.of()).value().url().split("#")[1];
+      var pass =
+          new ConsoleClient.TokenRequest(
+              "bob", Set.of(AccessToken.Right.SEE), "*", Optional.empty());
+      String link = group.console().issueLink(pass, List.of()).value().url().split("#")[1];
 
       browser.open("http://127.0.0.1:%d/#%s".formatted(group.gateway("g0").port(), link));
 

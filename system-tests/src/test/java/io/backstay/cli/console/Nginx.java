@@ -104,7 +104,8 @@ final class Nginx implements AutoCloseable {
     KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
     store.load(null, null);
     store.setCertificateEntry(
-        "nginx", Pem.certificate(Files.readAllBytes(directory.resolve("backstay.crt")), "nginx"));
+        "nginx",
+        Pem.parseCertificate(Files.readAllBytes(directory.resolve("backstay.crt")), "nginx"));
     TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
     trust.init(store);
     SSLContext context = SSLContext.getInstance("TLS");

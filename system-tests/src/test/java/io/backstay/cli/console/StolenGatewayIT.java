@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.host.group.Layout;
+import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Signed;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.SignedContent;
 import io.backstay.net.NettyNetwork;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.ServerConfig;
@@ -18,7 +18,7 @@ import io.backstay.server.ServerProcess;
 import io.backstay.twin.Await;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
-import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.DqliteSwapPlan;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
@@ -45,42 +45,43 @@ class StolenGatewayIT {
   /** Queries that reveal only names, sizes and states, and the report about its own host. */
   private static final Set<String> ANSWERED =
       Set.of(
-          "Describe",
+          "DescribeServer",
           "DescribeNode",
           "DescribeWorker",
           "ListVolumes",
           "ListPoints",
-          "ListMachines",
-          "SumUpPoints",
+          "ListVms",
+          "SummarizePoints",
           "OutlinePoints",
           "ReadCatalog",
           "ListSchedules",
           "ListRuns",
           "ShowRun",
           "ShowSchedules",
-          "FindOwnPlace",
-          "AskAboutPaths",
+          "FindDefaultPaths",
+          "QueryPaths",
           "ReportHost");
 
   /** A genuine signature, so that a command is not refused merely for a forged one. */
-  private Signed record;
+  private SignedContent record;
 
   @Test
   void aGatewayWithoutAPassCanOnlyLookAndRemovingItShutsItOut(@TempDir Path directory)
       throws Exception {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--gateways", "1")) {
       Path disk = Files.write(directory.resolve("disk"), new byte[1 << 20]);
-      group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
-      group.succeed("backup", "full", "vol0");
-      ServerConfig stolen = ServerConfig.read(new Layout(directory.resolve("group")).config("g0"));
+      group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
+      group.runChecked("backup", "full", "vol0");
+      ServerConfig stolen =
+          ServerConfig.read(new GroupLayout(directory.resolve("group")).configFile("g0"));
       try (NettyNetwork network =
-          new NettyNetwork(ServerProcess.credentials(stolen), Time.system())) {
+          new NettyNetwork(ServerProcess.credentials(stolen), Env.system())) {
         GroupDialer dialer =
             new GroupDialer(
                 network,
-                new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Time.system()));
+                new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Env.system()));
         Set<String> answered = new TreeSet<>();
-        JsonNode servers = group.succeed("server", "list");
+        JsonNode servers = group.runChecked("server", "list");
         record = signedRecord(dialer, stolen);
         for (JsonNode server : servers)
           for (Message message : everything())
@@ -90,9 +91,9 @@ class StolenGatewayIT {
             }
 
         assertThat(answered).isEqualTo(new TreeSet<>(ANSWERED));
-        assertThat(group.succeed("point", "list", "vol0")).hasSize(1);
+        assertThat(group.runChecked("point", "list", "vol0")).hasSize(1);
 
-        group.succeed("server", "remove", "g0");
+        group.runChecked("server", "remove", "g0");
         for (JsonNode server : servers)
           if (!server.path("name").asText().equals("g0"))
             Await.until(server + " refuses the key", () -> isShutOut(dialer, server));
@@ -100,11 +101,12 @@ class StolenGatewayIT {
     }
   }
 
-  private static Signed signedRecord(GroupDialer dialer, ServerConfig stolen) throws Exception {
+  private static SignedContent signedRecord(GroupDialer dialer, ServerConfig stolen)
+      throws Exception {
     try (Channel channel = dialer.dial("c0", stolen.catalog())) {
       channel.send(Frame.of(new Message.Request(new Command.ReadCatalog())));
-      Reply reply = ((Message.Answer) channel.receive().message()).reply();
-      return ((Reply.CatalogRecords) reply).protections().getFirst();
+      Reply reply = ((Message.Response) channel.receive().message()).reply();
+      return ((Reply.CatalogRecords) reply).volumeRecords().getFirst();
     }
   }
 
@@ -113,15 +115,14 @@ class StolenGatewayIT {
     channel.send(Frame.of(message));
     Frame frame = channel.receive();
     frame.payload().close();
-    return frame.message() instanceof Message.Answer(Reply.Refused refused)
-        && Set.of(RefusalCode.NOT_AUTHORISED, RefusalCode.UNSUPPORTED)
-            .contains(refused.refusal().code());
+    return frame.message() instanceof Message.Response(Reply.Refused refused)
+        && Set.of(ErrorCode.NOT_AUTHORISED, ErrorCode.UNSUPPORTED).contains(refused.error().code());
   }
 
   private static boolean isShutOut(GroupDialer dialer, JsonNode server) {
     try (Channel channel =
         dialer.dial(server.path("name").asText(), server.path("address").asText())) {
-      return isRefused(channel, new Message.Request(new Command.Describe()));
+      return isRefused(channel, new Message.Request(new Command.DescribeServer()));
     } catch (Exception e) {
       return true;
     }
@@ -158,10 +159,10 @@ class StolenGatewayIT {
     if (type == boolean.class || type == Boolean.class) return false;
     if (type == Optional.class) return Optional.empty();
     if (type == List.class && name.equals("nodes"))
-      return List.of(example(DqliteExchange.Node.class, "path"));
+      return List.of(example(DqliteSwapPlan.Node.class, "path"));
     if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
-    if (type == Signed.class) return record;
+    if (type == SignedContent.class) return record;
     if (type == BucketAddress.class) return BucketAddress.of("s3://attacker/loot");
     if (type == Bytes.class) return Bytes.of(new byte[16]);
     if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);

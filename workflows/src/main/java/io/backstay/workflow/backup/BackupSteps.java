@@ -1,14 +1,14 @@
 package io.backstay.workflow.backup;
 
-import io.backstay.activity.OperationActivities.Order;
-import io.backstay.activity.PointActivities.Awaited;
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.activity.OperationActivities.OperationRequest;
+import io.backstay.activity.PointActivities.AwaitedPoint;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.DetachedRunStarter;
 import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.replication.ReplicateWorkflow;
@@ -30,7 +30,7 @@ public final class BackupSteps {
   private int attempt;
 
   /** The data that an attempt has sent. */
-  public record Transfer(FullBackupPlan plan, WorkResult.BackedUp result) {}
+  public record TransferResult(FullBackupPlan plan, WorkResult.BackedUp result) {}
 
   /**
    * @param kind a full or a hash backup
@@ -54,56 +54,59 @@ public final class BackupSteps {
    * Starts the backup over if the source grew, or if the log written meanwhile was discarded (rule
    * X5).
    */
-  public Transfer withRetries(Supplier<Transfer> backup) {
+  public TransferResult withRetries(Supplier<TransferResult> backup) {
     for (int count = 1; ; count++) {
       attempt++;
       try {
         return backup.get();
       } catch (ApplicationFailure e) {
-        boolean hasGrown = RefusalFailure.isOf(e, RefusalCode.SOURCE_GREW);
+        boolean hasGrown = ApplicationFailures.hasCode(e, ErrorCode.SOURCE_GREW);
         if (count == ATTEMPTS_MAX
-            || !hasGrown && !RefusalFailure.isOf(e, RefusalCode.NEVER_RESTORABLE)) throw e;
+            || !hasGrown && !ApplicationFailures.hasCode(e, ErrorCode.NEVER_RESTORABLE)) throw e;
         steps
-            .notes()
-            .did(
+            .progressLog()
+            .recordCompleted(
                 hasGrown
                     ? "the volume's file grew during the backup"
                     : "the volume's log was discarded during the backup");
-        steps.notes().did("pass %d of %d".formatted(count + 1, ATTEMPTS_MAX));
+        steps.progressLog().recordCompleted("pass %d of %d".formatted(count + 1, ATTEMPTS_MAX));
       }
     }
   }
 
   /** Enlarges the volume if its source has grown. */
-  public void followSourceSize(FullBackupPlan plan, long epoch) {
+  public void growToSourceSize(FullBackupPlan plan, long epoch) {
     plan.growth()
         .ifPresent(growth -> new ResizeSteps(steps).run(growth, "resize-" + attempt, epoch));
   }
 
   /** Tells the storage server to send the data to the archive, and waits until it has. */
-  public Transfer transfer(FullBackupPlan plan, long epoch) {
+  public TransferResult transfer(FullBackupPlan plan, long epoch) {
     Work work =
         kind == OperationKind.HASH_BACKUP
             ? new Work.HashBackup(plan.archive(), plan.archiveAddress(), plan.bytesPerSecondMax())
             : new Work.FullBackup(plan.archive(), plan.archiveAddress(), plan.bytesPerSecondMax());
-    Order order =
-        steps.order(
-            plan.storage(), attempt == 1 ? kind.word() : kind.word() + "-" + attempt, epoch, work);
-    String doing =
+    OperationRequest request =
+        steps.newRequest(
+            plan.storage(),
+            attempt == 1 ? kind.externalName() : kind.externalName() + "-" + attempt,
+            epoch,
+            work);
+    String description =
         "sending %s from %s to %s".formatted(plan.volume(), plan.storage(), plan.archive());
-    return new Transfer(plan, steps.carryOut(order, doing, WorkResult.BackedUp.class));
+    return new TransferResult(plan, steps.execute(request, description, WorkResult.BackedUp.class));
   }
 
   /**
    * The image of a logged volume is restorable only once the log written during the transfer has
    * arrived too (rule X4).
    */
-  public Transfer awaitRestorable(Transfer transfer) {
+  public TransferResult awaitRestorable(TransferResult transfer) {
     FullBackupPlan plan = transfer.plan();
     if (plan.kind() == VolumeKind.LOGGED)
       new PointSteps(steps)
           .awaitRestorable(
-              new Awaited(
+              new AwaitedPoint(
                   plan.volume(),
                   transfer.result().gid(),
                   List.of(plan.archive()),
@@ -120,10 +123,11 @@ public final class BackupSteps {
   public void updateReplicas(String volume, String archive, List<String> replicas) {
     for (String replica : replicas) {
       boolean isStarted =
-          LaterRun.begin(new ReplicateWorkflow.Input(volume, replica, archive, null, null));
+          DetachedRunStarter.start(
+              new ReplicateWorkflow.Input(volume, replica, archive, null, null));
       steps
-          .notes()
-          .did(
+          .progressLog()
+          .recordCompleted(
               (isStarted
                       ? "started replicating the volume to "
                       : "the volume is already being replicated to ")

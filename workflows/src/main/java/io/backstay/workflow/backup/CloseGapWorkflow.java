@@ -2,7 +2,7 @@ package io.backstay.workflow.backup;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
@@ -24,7 +24,7 @@ public interface CloseGapWorkflow {
    */
   record Input(String volume, String gap) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (gap == null || !gap.matches("[0-9-]{1,64}"))
         throw new IllegalArgumentException(
             "'gap' is missing or invalid; to close a gap yourself, start HashBackup");
@@ -34,21 +34,21 @@ public interface CloseGapWorkflow {
      * The run for the volume's current gap; empty if there is none, or if an operator must decide
      * because the storage server was rolled back (rule P3).
      */
-    public static Optional<Input> of(ProtectionRecord record, Reply.VolumeFacts atStorage) {
+    public static Optional<Input> of(VolumeRecord record, Reply.VolumeInfo atStorage) {
       return atStorage
           .log()
-          .filter(log -> log.putBack().isEmpty() && !log.protectedNow())
+          .filter(log -> log.rolledBack().isEmpty() && !log.protectedNow())
           .map(log ->
               "%d-%d-%d"
                   .formatted(
-                      record.born().orElse(0L),
+                      record.createdVersion().orElse(0L),
                       log.session(),
-                      log.givenUp().map(Instant::getEpochSecond).orElse(0L)))
+                      log.discarded().map(Instant::getEpochSecond).orElse(0L)))
           .map(gap -> new Input(record.volume(), gap));
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RECOVER;
     }
 

@@ -2,7 +2,7 @@ package io.backstay.workflow.backup;
 
 import io.backstay.model.OperationKind;
 import io.backstay.workflow.backup.CloseGapWorkflow.GapState;
-import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.DetachedRunStarter;
 import io.backstay.workflow.core.PollTimer;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
@@ -18,7 +18,7 @@ public final class CloseGapWorkflowImpl implements CloseGapWorkflow {
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    steps.notes().at("waiting to see whether another run closes the gap");
+    steps.progressLog().beginStep("waiting to see whether another run closes the gap");
     PollTimer timer = new PollTimer(Duration.ofMinutes(1));
     GapState gap;
     do {
@@ -29,8 +29,8 @@ public final class CloseGapWorkflowImpl implements CloseGapWorkflow {
     } while (gap == GapState.BUSY);
     boolean isStarted =
         gap == GapState.OPEN
-            && LaterRun.begin(new HashBackupWorkflow.Input(input.volume(), null, null));
-    steps.notes().over();
+            && DetachedRunStarter.start(new HashBackupWorkflow.Input(input.volume(), null, null));
+    steps.progressLog().finish();
     return new Result(input.volume(), isStarted);
   }
 }

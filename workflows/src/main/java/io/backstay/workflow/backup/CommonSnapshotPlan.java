@@ -1,8 +1,8 @@
 package io.backstay.workflow.backup;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -21,12 +21,12 @@ public record CommonSnapshotPlan(Head head, String volume, List<SnapshotPlan> pa
   }
 
   /**
-   * @throws RefusedException {@code needs-log}
+   * @throws BackstayException {@code needs-log}
    */
-  public static CommonSnapshotPlan choose(Head head, String volumes, List<ProtectionRecord> records)
-      throws RefusedException {
+  public static CommonSnapshotPlan choose(Head head, String volumes, List<VolumeRecord> records)
+      throws BackstayException {
     List<SnapshotPlan> parts = new ArrayList<>();
-    for (ProtectionRecord record : records) parts.add(SnapshotPlan.choose(head, record));
+    for (VolumeRecord record : records) parts.add(SnapshotPlan.choose(head, record));
     parts.sort(Comparator.comparing(SnapshotPlan::volume));
     return new CommonSnapshotPlan(head, volumes, parts);
   }
@@ -37,10 +37,10 @@ public record CommonSnapshotPlan(Head head, String volume, List<SnapshotPlan> pa
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "hold the writes of %s, and take their snapshots at one instant"
         .formatted(
-            Names.some(
+            Names.summarize(
                 parts.stream().map(part -> part.volume() + " on " + part.storage()).toList()));
   }
 }

@@ -39,12 +39,12 @@ public interface CommonSnapshotWorkflow {
             "a common snapshot can have at most %d volumes, not %d"
                 .formatted(VOLUMES_MAX, names.size()));
       for (String name : names)
-        if (Collections.frequency(names, Names.requireNew("volume", name)) > 1)
+        if (Collections.frequency(names, Names.requireValidNew("volume", name)) > 1)
           throw new IllegalArgumentException(
               "%s is listed twice: name each volume once".formatted(name));
       await = Objects.requireNonNullElse(await, true);
-      if (label != null) Cut.requireLabel(label);
-      if (request != null) Names.require("request", request);
+      if (label != null) Cut.validateLabel(label);
+      if (request != null) Names.requireValid("request", request);
     }
 
     private static List<String> split(String volumes) {
@@ -57,11 +57,11 @@ public interface CommonSnapshotWorkflow {
 
     @Override
     public String volume() {
-      return Names.shortened(volumes, ID_CHARACTERS_MAX);
+      return Names.shorten(volumes, ID_CHARACTERS_MAX);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SNAPSHOT;
     }
 

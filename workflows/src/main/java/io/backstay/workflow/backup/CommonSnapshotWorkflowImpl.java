@@ -1,11 +1,11 @@
 package io.backstay.workflow.backup;
 
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.CommonSnapshotActivities;
-import io.backstay.activity.RefusalFailure;
 import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunSteps;
 import io.temporal.workflow.Workflow;
@@ -34,35 +34,37 @@ public final class CommonSnapshotWorkflowImpl implements CommonSnapshotWorkflow 
     for (SnapshotPlan part : plan.parts()) {
       Cut cut = cuts.get(part.volume());
       String archive =
-          input.await() ? new PointSteps(steps).awaitRestorable(part.awaited(cut)) : null;
+          input.await() ? new PointSteps(steps).awaitRestorable(part.awaitedPoint(cut)) : null;
       snapshots.add(
           new SnapshotWorkflow.Result(
               part.volume(), cut.gid(), cut.time(), input.label(), archive != null, archive));
     }
-    steps.notes().over();
+    steps.progressLog().finish();
     return new Result(snapshots.getFirst().time(), input.label(), snapshots);
   }
 
   private Map<String, Cut> take(CommonSnapshotPlan plan, Input input) {
-    var together =
-        new CommonSnapshotActivities.Together(
+    var request =
+        new CommonSnapshotActivities.SnapshotRequest(
             plan.parts().stream()
                 .collect(Collectors.toMap(SnapshotPlan::volume, SnapshotPlan::storage)),
             Optional.ofNullable(input.label()));
-    String doing = "taking a common snapshot of " + input.volume();
+    String description = "taking a common snapshot of " + input.volume();
     for (int number = 1; ; number++) {
-      steps.notes().at(doing);
-      CommonSnapshotActivities.Attempt attempt =
-          steps.await(
+      steps.progressLog().beginStep(description);
+      CommonSnapshotActivities.AttemptResult attempt =
+          steps.callWithHeartbeats(
               CommonSnapshotActivities.class,
-              doing,
-              snapshots -> snapshots.takeCommonSnapshot(together));
+              description,
+              snapshots -> snapshots.takeCommonSnapshot(request));
       if (attempt.missed().isEmpty()) return attempt.cuts();
-      steps.notes().did("attempt %d failed: %s".formatted(number, attempt.missed().get()));
+      steps
+          .progressLog()
+          .recordCompleted("attempt %d failed: %s".formatted(number, attempt.missed().get()));
       if (number == ATTEMPTS_MAX)
-        throw RefusalFailure.of(
-            Refusal.of(
-                    RefusalCode.WRONG_STATE,
+        throw ApplicationFailures.of(
+            ErrorInfo.of(
+                    ErrorCode.WRONG_STATE,
                     "no common snapshot was taken in %d attempts".formatted(number))
                 .attempted("hold the writes of %s at the same time".formatted(input.volume()))
                 .found(attempt.missed().get())

@@ -1,13 +1,13 @@
 package io.backstay.workflow.backup;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.ArchiveChoice;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.volume.ResizePlan;
@@ -38,19 +38,19 @@ public record FullBackupPlan(
 
   /**
    * @param archive one of the volume's archives; empty for its primary archive
-   * @throws RefusedException {@code bad-input} or {@code unknown-server}
+   * @throws BackstayException {@code bad-input} or {@code unknown-server}
    */
   public static FullBackupPlan choose(
       Head head,
       CatalogView view,
-      ProtectionRecord record,
+      VolumeRecord record,
       Optional<String> archive,
       long bytesPerSecondMax)
-      throws RefusedException {
-    ServerRecord to = ArchiveChoice.of(view, record, archive);
+      throws BackstayException {
+    ServerRecord to = ArchiveSelector.select(view, record, archive);
     if (record.replicas().contains(to.name()))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "%s is a replica".formatted(to.name()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is a replica".formatted(to.name()))
               .attempted("back up %s to that archive".formatted(record.volume()))
               .found("a replica gets its data from another archive")
               .next("backstay replicate %s --to %s".formatted(record.volume(), to.name())));
@@ -67,7 +67,7 @@ public record FullBackupPlan(
         Optional.empty());
   }
 
-  public FullBackupPlan after(Optional<ResizePlan> growing) {
+  public FullBackupPlan withGrowth(Optional<ResizePlan> growing) {
     return new FullBackupPlan(
         head,
         volume,
@@ -85,8 +85,8 @@ public record FullBackupPlan(
    * Archives that receive the backup by replication (rule H7). Logged volumes need this too,
    * because the log contains no image.
    */
-  private static List<String> others(ProtectionRecord record, String archive) {
-    return archive.equals(record.primary()) ? record.copiesBut(archive) : record.replicas();
+  private static List<String> others(VolumeRecord record, String archive) {
+    return archive.equals(record.primary()) ? record.allArchivesExcept(archive) : record.replicas();
   }
 
   @Override
@@ -95,10 +95,15 @@ public record FullBackupPlan(
   }
 
   @Override
-  public String words() {
-    String first = growth.map(plan -> plan.words() + ", then ").orElse("");
+  public String description() {
+    String first = growth.map(plan -> plan.description() + ", then ").orElse("");
     return "%ssend %s of %s from %s to %s%s"
         .formatted(
-            first, Plan.bytes(sizeBytes), volume, storage, archive, Plan.rate(bytesPerSecondMax));
+            first,
+            Plan.formatBytes(sizeBytes),
+            volume,
+            storage,
+            archive,
+            Plan.formatRateLimit(bytesPerSecondMax));
   }
 }

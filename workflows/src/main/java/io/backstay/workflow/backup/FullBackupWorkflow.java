@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -21,13 +21,13 @@ public interface FullBackupWorkflow {
    */
   record Input(String volume, String rateLimit, String archive) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      Rate.bytesPerSecond(rateLimit);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      RateParser.parse(rateLimit);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.FULL_BACKUP;
     }
 
@@ -52,7 +52,7 @@ public interface FullBackupWorkflow {
       long bytesSent,
       long bytesResent,
       double seconds,
-      Point.Proof proof) {
+      Point.ConsistencyProof proof) {
     static Result of(String volume, WorkResult.BackedUp done) {
       return new Result(
           volume,

@@ -1,7 +1,7 @@
 package io.backstay.workflow.backup;
 
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.backup.BackupSteps.Transfer;
+import io.backstay.workflow.backup.BackupSteps.TransferResult;
 import io.backstay.workflow.core.RunSteps;
 
 /** Sends the whole volume to an archive. */
@@ -12,21 +12,21 @@ public final class FullBackupWorkflowImpl implements FullBackupWorkflow {
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    Transfer transfer =
+    TransferResult transfer =
         backup.withRetries(() -> {
           // The volume is reserved only for the transfer, and released before the wait.
-          Transfer sent =
-              steps.reserved(epoch -> {
+          TransferResult sent =
+              steps.withReservation(epoch -> {
                 FullBackupPlan plan =
                     steps.plan(
                         BackupPlanActivities.class, planner -> planner.planFullBackup(input));
-                backup.followSourceSize(plan, epoch);
+                backup.growToSourceSize(plan, epoch);
                 return backup.transfer(plan, epoch);
               });
           return backup.awaitRestorable(sent);
         });
     backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
-    steps.notes().over();
+    steps.progressLog().finish();
     return Result.of(input.volume(), transfer.result());
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.workflow.backup;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -25,13 +25,13 @@ public interface HashBackupWorkflow {
    */
   record Input(String volume, String rateLimit, String archive) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      Rate.bytesPerSecond(rateLimit);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      RateParser.parse(rateLimit);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.HASH_BACKUP;
     }
 

@@ -1,9 +1,9 @@
 package io.backstay.workflow.backup;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusalCode;
-import io.backstay.workflow.backup.BackupSteps.Transfer;
+import io.backstay.workflow.backup.BackupSteps.TransferResult;
 import io.backstay.workflow.core.RunSteps;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.workflow.Workflow;
@@ -17,28 +17,28 @@ public final class HashBackupWorkflowImpl implements HashBackupWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     try {
-      Transfer transfer =
+      TransferResult transfer =
           backup.withRetries(() -> {
             // The volume is reserved only for the transfer, and released before the wait.
-            Transfer sent =
-                steps.reserved(epoch -> {
+            TransferResult sent =
+                steps.withReservation(epoch -> {
                   FullBackupPlan plan =
                       steps.plan(
                           BackupPlanActivities.class, planner -> planner.planHashBackup(input));
-                  backup.followSourceSize(plan, epoch);
+                  backup.growToSourceSize(plan, epoch);
                   return backup.transfer(plan, epoch);
                 });
             return backup.awaitRestorable(sent);
           });
       backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
-      steps.notes().over();
+      steps.progressLog().finish();
       return Result.of(input.volume(), transfer.result());
     } catch (ApplicationFailure e) {
       // An operator who asks for a backup is told why there is none. A schedule or a recovery
       // only needs the volume to be protected, so for them this is not a failure.
       boolean isChild = Workflow.getInfo().getParentWorkflowId().isPresent();
-      if (!isChild || !RefusalFailure.isOf(e, RefusalCode.LOG_INTACT)) throw e;
-      steps.notes().over();
+      if (!isChild || !ApplicationFailures.hasCode(e, ErrorCode.LOG_INTACT)) throw e;
+      steps.progressLog().finish();
       return new Result(input.volume(), null, null, 0, 0, 0, true);
     }
   }

@@ -1,10 +1,10 @@
 package io.backstay.workflow.backup;
 
 import io.backstay.activity.PointActivities;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
-import io.backstay.policy.ArchiveChoice;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
 import java.util.List;
 import java.util.Optional;
@@ -21,10 +21,10 @@ public record SnapshotPlan(Head head, String volume, String storage, List<String
   }
 
   /**
-   * @throws RefusedException {@code needs-log}
+   * @throws BackstayException {@code needs-log}
    */
-  public static SnapshotPlan choose(Head head, ProtectionRecord record) throws RefusedException {
-    ArchiveChoice.requireLog(record, "take a snapshot of");
+  public static SnapshotPlan choose(Head head, VolumeRecord record) throws BackstayException {
+    ArchiveSelector.requireLog(record, "take a snapshot of");
     return new SnapshotPlan(head, record.volume(), record.storage(), record.archives());
   }
 
@@ -34,14 +34,14 @@ public record SnapshotPlan(Head head, String volume, String storage, List<String
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "take a snapshot of %s on %s; it becomes restorable from %s once the log arrives there"
         .formatted(volume, storage, String.join(" or ", archives));
   }
 
   /** The restore point that a snapshot with this cut becomes. */
-  PointActivities.Awaited awaited(Cut cut) {
-    return new PointActivities.Awaited(
+  PointActivities.AwaitedPoint awaitedPoint(Cut cut) {
+    return new PointActivities.AwaitedPoint(
         volume, cut.gid(), archives, Optional.of(storage), Optional.of(cut.time()));
   }
 }

@@ -27,14 +27,14 @@ public interface SnapshotWorkflow {
   record Input(String volume, String label, Boolean await, String request)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       await = Objects.requireNonNullElse(await, true);
-      if (label != null) Cut.requireLabel(label);
-      if (request != null) Names.require("request", request);
+      if (label != null) Cut.validateLabel(label);
+      if (request != null) Names.requireValid("request", request);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SNAPSHOT;
     }
 

@@ -1,6 +1,6 @@
 package io.backstay.workflow.backup;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
@@ -18,14 +18,14 @@ public final class SnapshotWorkflowImpl implements SnapshotWorkflow {
     SnapshotPlan plan =
         steps.plan(BackupPlanActivities.class, planner -> planner.planSnapshot(input));
     var work = new Work.Snapshot(Optional.ofNullable(input.label()));
-    Order order = steps.order(plan.storage(), "snapshot", 0, work);
-    String doing = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
-    Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
+    OperationRequest request = steps.newRequest(plan.storage(), "snapshot", 0, work);
+    String description = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
+    Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
     Optional<String> archive =
         input.await()
-            ? Optional.of(new PointSteps(steps).awaitRestorable(plan.awaited(cut)))
+            ? Optional.of(new PointSteps(steps).awaitRestorable(plan.awaitedPoint(cut)))
             : Optional.empty();
-    steps.notes().over();
+    steps.progressLog().finish();
     return new Result(
         plan.volume(),
         cut.gid(),

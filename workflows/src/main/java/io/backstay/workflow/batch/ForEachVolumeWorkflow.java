@@ -1,10 +1,10 @@
 package io.backstay.workflow.batch;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.QueryMethod;
@@ -31,13 +31,13 @@ public interface ForEachVolumeWorkflow {
    * @param volumes names, separated by commas; {@code *} matches any characters
    * @param run workflow type, such as {@code Replicate}
    * @param with additional input fields for that workflow, the same for all volumes; null for none
-   * @param atOnce number of concurrent volumes per server; null for 4
+   * @param concurrency number of concurrent volumes per server; null for 4
    * @param rest the volumes that the preceding run did not reach; set only in a continuation run
    */
   record Input(
-      String volumes, String run, Map<String, Object> with, Integer atOnce, List<String> rest)
+      String volumes, String run, Map<String, Object> with, Integer concurrency, List<String> rest)
       implements RunInput<Result> {
-    public static final int AT_ONCE_MAX = 64;
+    public static final int CONCURRENCY_MAX = 64;
 
     /** Run types that may start unattended, because they need no operator's grant. */
     public static final Set<String> RUNS =
@@ -46,7 +46,7 @@ public interface ForEachVolumeWorkflow {
             "CommonSnapshot",
             "FullBackup",
             "HashBackup",
-            "MachineDrill",
+            "VmDrill",
             "Recover",
             "Replicate",
             "RestoreDrill",
@@ -75,15 +75,15 @@ public interface ForEachVolumeWorkflow {
       if (with.containsKey("volume"))
         throw new IllegalArgumentException(
             "do not specify a volume in 'with'; use 'volumes' instead");
-      if (atOnce != null && (atOnce < 1 || atOnce > AT_ONCE_MAX))
+      if (concurrency != null && (concurrency < 1 || concurrency > CONCURRENCY_MAX))
         throw new IllegalArgumentException(
             "the number of concurrent volumes must be between 1 and %d; got %d"
-                .formatted(AT_ONCE_MAX, atOnce));
+                .formatted(CONCURRENCY_MAX, concurrency));
       rest = rest == null ? null : List.copyOf(rest);
     }
 
-    public Input(String volumes, String run, Map<String, Object> with, Integer atOnce) {
-      this(volumes, run, with, atOnce, null);
+    public Input(String volumes, String run, Map<String, Object> with, Integer concurrency) {
+      this(volumes, run, with, concurrency, null);
     }
 
     public Input(String volumes, String run, Map<String, Object> with) {
@@ -98,30 +98,30 @@ public interface ForEachVolumeWorkflow {
     }
 
     /** Omits volumes to which the run does not apply, e.g. those missing at the new primary. */
-    public Set<String> among(Map<String, ProtectionRecord> volumes) {
-      if (run.equals("MachineDrill"))
+    public Set<String> applicableVolumes(Map<String, VolumeRecord> volumes) {
+      if (run.equals("VmDrill"))
         return volumes.values().stream()
-            .filter(MachineVolumes::isDefinition)
-            .map(ProtectionRecord::volume)
+            .filter(VmVolumes::isDefinition)
+            .map(VolumeRecord::volume)
             .collect(Collectors.toSet());
       if (!run.equals("ChangePrimary") || !(with.get("to") instanceof String to))
         return volumes.keySet();
       return volumes.values().stream()
-          .filter(record -> record.copies().contains(to))
-          .map(ProtectionRecord::volume)
+          .filter(record -> record.allArchives().contains(to))
+          .map(VolumeRecord::volume)
           .collect(Collectors.toSet());
     }
 
     /** Whether all volumes share one run, which gets their names separated by commas (rule S5). */
-    public boolean isCommon() {
+    public boolean isSingleRun() {
       return run.equals("CommonSnapshot");
     }
 
     /** The input of the run for one volume. */
-    public Map<String, Object> fields(String volume) {
+    public Map<String, Object> childInput(String volume) {
       Map<String, Object> fields = new TreeMap<>(with);
       fields.remove(RetentionSchedules.AUTOMATIC); // This field only selects the volumes.
-      fields.put(isCommon() ? "volumes" : "volume", volume);
+      fields.put(isSingleRun() ? "volumes" : "volume", volume);
       return fields;
     }
 
@@ -132,13 +132,13 @@ public interface ForEachVolumeWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.FOR_EACH_VOLUME;
     }
 
     @Override
     public String workflowId() {
-      return "for-each-volume/%s/%s".formatted(run, Names.shortened(volumes, ID_CHARACTERS_MAX));
+      return "for-each-volume/%s/%s".formatted(run, Names.shorten(volumes, ID_CHARACTERS_MAX));
     }
 
     @Override

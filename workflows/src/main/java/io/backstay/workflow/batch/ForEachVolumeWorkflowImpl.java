@@ -1,16 +1,16 @@
 package io.backstay.workflow.batch;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.model.OperationKind;
+import io.backstay.policy.BatchRunId;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.policy.ForEachPlan.Each;
-import io.backstay.policy.RoundId;
-import io.backstay.policy.Turns;
-import io.backstay.policy.Turns.Turn;
-import io.backstay.seam.Delays;
-import io.backstay.workflow.core.ChildRun;
-import io.backstay.workflow.core.ChildRuns;
-import io.backstay.workflow.core.RoundActivities;
+import io.backstay.policy.ForEachPlan.ChildSpec;
+import io.backstay.policy.RunQueue;
+import io.backstay.policy.RunQueue.RunGroup;
+import io.backstay.seam.ExponentialBackoff;
+import io.backstay.workflow.core.ChildRunBatch;
+import io.backstay.workflow.core.ChildRunner;
+import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunSteps;
 import io.temporal.failure.CanceledFailure;
 import io.temporal.failure.TemporalFailure;
@@ -33,7 +33,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Starts one child workflow per volume, when {@link Turns} permits it (rule G7).
+ * Starts one child workflow per volume, when {@link RunQueue} permits it (rule G7).
  *
  * <p><b>Rounds overlap.</b> A schedule starts a round whenever one is due. The new round takes over
  * the queue of the previous one and puts those volumes first, so that every volume gets its turn
@@ -48,8 +48,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   /** Each child and each poll of the open runs is a step, and adds about ten events. */
   private static final int STEPS_MAX = 250;
 
-  private static final Duration LOOK_SOONEST = Duration.ofSeconds(3);
-  private static final Duration LOOK_LATEST = Duration.ofSeconds(30);
+  private static final Duration POLL_INTERVAL_MIN = Duration.ofSeconds(3);
+  private static final Duration POLL_INTERVAL_MAX = Duration.ofSeconds(30);
 
   /** Limits the retries for a VM that stops during every backup. */
   private static final int REPEATS_MAX = 3;
@@ -60,43 +60,46 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
 
   private final RunSteps steps = new RunSteps(OperationKind.FOR_EACH_VOLUME);
 
-  private final ChildRuns<Object> runs =
-      new ChildRuns<>(steps.notes(), Object.class, result -> !foundNoGap(result));
+  private final ChildRunBatch<Object> runs =
+      new ChildRunBatch<>(steps.progressLog(), Object.class, result -> !foundNoGap(result));
   private final List<Promise<Void>> children = new ArrayList<>();
   private final List<String> skipped = new ArrayList<>();
   private final List<String> lost = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
   private Input input;
-  private RoundId id;
+  private BatchRunId id;
   private ForEachPlan plan;
-  private Turns turns;
+  private RunQueue queue;
   private int stepsTaken;
-  private int turnsEnded;
+  private int groupsEnded;
   private boolean handedOver;
   private boolean continued;
 
   @Override
   public Result run(Input given) {
     input = steps.begin(given);
-    id = new RoundId(Workflow.getInfo().getWorkflowId());
-    plan = steps.plan(BatchPlanActivities.class, planner -> planner.planForEachVolume(input));
-    if (input.rest() == null) followMachines();
-    turns = new Turns(plan, Objects.requireNonNullElse(input.atOnce(), Turns.AT_ONCE_DEFAULT));
+    id = new BatchRunId(Workflow.getInfo().getWorkflowId());
+    plan =
+        steps.plan(ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
+    if (input.rest() == null) reconcileVms();
+    queue =
+        new RunQueue(
+            plan, Objects.requireNonNullElse(input.concurrency(), RunQueue.CONCURRENCY_DEFAULT));
     fillQueue();
     try {
       startAll();
     } finally {
-      ChildRuns.awaitAll(children);
+      ChildRunBatch.awaitAll(children);
     }
-    if (input.rest() == null && !runs.failed().isEmpty())
-      throw RefusalFailure.of(plan.refusal(runs.failed()));
-    steps.notes().over();
+    if (input.rest() == null && !runs.failures().isEmpty())
+      throw ApplicationFailures.of(plan.batchError(runs.failures()));
+    steps.progressLog().finish();
     return new Result(
         input.run(),
-        runs.done(),
-        runs.nothingToDo(),
+        runs.completedVolumes(),
+        runs.unchangedVolumes(),
         skipped,
-        runs.failed(),
+        runs.failures(),
         withReports(lost, "lost"),
         withReports(warnings, "left"));
   }
@@ -111,39 +114,42 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
               && fields.get(field) instanceof List<?> entries
               && !entries.isEmpty()) {
             String text = entries.stream().map(String::valueOf).collect(Collectors.joining("; "));
-            lines.add(volume + ": " + ChildRuns.limited(text, lines.size()));
+            lines.add(volume + ": " + ChildRunBatch.truncate(text, lines.size()));
           }
         });
     return lines;
   }
 
   /** Adds and moves the volumes of virtual machines. One that fails does not stop the others. */
-  private void followMachines() {
-    ChildRuns<Object> changes = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
+  private void reconcileVms() {
+    ChildRunBatch<Object> changes =
+        new ChildRunBatch<>(steps.progressLog(), Object.class, _ -> true);
     Set<String> tried = new HashSet<>();
     while (true) {
-      List<Each> next =
+      List<ChildSpec> next =
           plan.changes().stream()
-              .filter(each -> !tried.contains(each.volume()))
+              .filter(childSpec -> !tried.contains(childSpec.volume()))
               .limit(Math.max(0, STEPS_MAX - tried.size()))
               .toList();
       if (next.isEmpty()) break;
-      next.forEach(each -> tried.add(each.volume()));
+      next.forEach(childSpec -> tried.add(childSpec.volume()));
       changes.run(new ForEachPlan(plan.head(), plan.volume(), "changes", next, null));
-      plan = steps.plan(BatchPlanActivities.class, planner -> planner.planForEachVolume(input));
+      plan =
+          steps.plan(
+              ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
     }
     // Another round may have made the same change in the meantime.
-    for (Each left : plan.changes())
+    for (ChildSpec left : plan.changes())
       runs.fail(
-          left.volume(), changes.failed().getOrDefault(left.volume(), "the next backup adds it"));
-    runs.nothingToDo().addAll(plan.detached());
-    plan.changes().forEach(left -> runs.nothingToDo().remove(left.volume()));
+          left.volume(), changes.failures().getOrDefault(left.volume(), "the next backup adds it"));
+    runs.unchangedVolumes().addAll(plan.detached());
+    plan.changes().forEach(left -> runs.unchangedVolumes().remove(left.volume()));
   }
 
   private void fillQueue() {
     if (input.rest() != null) {
-      turns.enqueue(input.rest());
-      look();
+      queue.enqueue(input.rest());
+      poll();
       return;
     }
     plan.missing().forEach(name -> runs.fail(name, "there is no volume with this name"));
@@ -151,74 +157,76 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       long started = Workflow.getInfo().getRunStartedTimestampMillis();
       var takeover =
           steps.call(
-              RoundActivities.class,
+              RunControlActivities.class,
               "take over from the previous round",
-              all -> all.takeOver(started));
+              all -> all.takeOverRound(started));
       handedOver |= takeover.superseded();
-      turns.enqueue(takeover.first());
-      if (!handedOver) look();
+      queue.enqueue(takeover.first());
+      if (!handedOver) poll();
     }
-    turns.enqueue(plan.runs().stream().map(Each::volume).toList());
+    queue.enqueue(plan.runs().stream().map(ChildSpec::volume).toList());
   }
 
   /** Returns when the queue is empty, polling the open runs periodically until then. */
   private void startAll() {
-    Duration pause = LOOK_SOONEST;
+    Duration pause = POLL_INTERVAL_MIN;
     Optional<Promise<Void>> timer = Optional.empty();
     while (startNext()) {
       Promise<Void> due = timer.isPresent() ? timer.get() : Workflow.newTimer(pause);
-      int ended = turnsEnded;
-      Workflow.await(() -> handedOver || turnsEnded > ended || due.isCompleted());
+      int ended = groupsEnded;
+      Workflow.await(() -> handedOver || groupsEnded > ended || due.isCompleted());
       if (CancellationScope.current().isCancelRequested()) throw new CanceledFailure("cancelled");
       timer = due.isCompleted() ? Optional.empty() : Optional.of(due);
-      if (due.isCompleted()) pause = look() ? LOOK_SOONEST : Delays.longer(pause, LOOK_LATEST);
+      if (due.isCompleted())
+        pause = poll() ? POLL_INTERVAL_MIN : ExponentialBackoff.nextDelay(pause, POLL_INTERVAL_MAX);
     }
   }
 
   /** Starts all eligible runs. Returns whether any volumes remain in the queue. */
   private boolean startNext() {
-    if (handedOver) skipped.addAll(turns.dropAll());
-    if (id.schedule().isPresent()) skipped.addAll(turns.dropBusy());
-    if (stepsTaken >= STEPS_MAX && turns.hasQueue())
-      children.add(Async.procedure(this::continueWith, turns.dropAll()));
-    for (Turn turn : turns.start()) {
-      stepsTaken += turn.runs().size();
-      children.add(Async.procedure(this::runTurn, turn));
+    if (handedOver) skipped.addAll(queue.dropAll());
+    if (id.schedule().isPresent()) skipped.addAll(queue.dropBusy());
+    if (stepsTaken >= STEPS_MAX && queue.hasQueued())
+      children.add(Async.procedure(this::continueWith, queue.dropAll()));
+    for (RunGroup group : queue.dequeueReady()) {
+      stepsTaken += group.runs().size();
+      children.add(Async.procedure(this::runGroup, group));
     }
     showProgress();
-    return turns.hasQueue();
+    return queue.hasQueued();
   }
 
   /** Polls which runs are open and which are waiting. Returns true if anything has changed. */
-  private boolean look() {
+  private boolean poll() {
     stepsTaken++;
     List<String> types =
-        Stream.concat(Stream.of(plan.run()), plan.runs().stream().map(Each::other))
+        Stream.concat(Stream.of(plan.run()), plan.runs().stream().map(ChildSpec::other))
             .filter(Objects::nonNull)
             .distinct()
             .toList();
-    return turns.saw(
-        steps.call(RoundActivities.class, "find open runs", all -> all.openRuns(types)));
+    return queue.updateOpenRuns(
+        steps.call(RunControlActivities.class, "find open runs", all -> all.findOpenRuns(types)));
   }
 
-  private void runTurn(Turn turn) {
-    List<Each> next = turn.runs();
+  private void runGroup(RunGroup group) {
+    List<ChildSpec> next = group.runs();
     for (int i = 0; i <= REPEATS_MAX && !next.isEmpty(); i++) {
-      ChildRuns.awaitAll(next.stream().map(each -> Async.procedure(this::runOne, each)).toList());
-      next = turn.behind(times(turn));
+      ChildRunBatch.awaitAll(
+          next.stream().map(childSpec -> Async.procedure(this::runOne, childSpec)).toList());
+      next = group.laggingBackups(times(group));
     }
-    next.forEach(each -> runs.fail(each.volume(), BEHIND));
-    turns.ended(turn);
-    turnsEnded++;
+    next.forEach(childSpec -> runs.fail(childSpec.volume(), BEHIND));
+    queue.ended(group);
+    groupsEnded++;
     showProgress();
   }
 
-  private void runOne(Each each) {
-    runs.runOne(plan, each, input.fields(each.volume()));
+  private void runOne(ChildSpec childSpec) {
+    runs.runOne(plan, childSpec, input.childInput(childSpec.volume()));
     // Another run for this volume started after the last poll of the open runs.
-    if (id.schedule().isPresent() && runs.wasBusy(each.volume())) {
-      runs.failed().remove(each.volume());
-      skipped.add(each.volume());
+    if (id.schedule().isPresent() && runs.wasBusy(childSpec.volume())) {
+      runs.failures().remove(childSpec.volume());
+      skipped.add(childSpec.volume());
     }
   }
 
@@ -227,48 +235,53 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
     return result instanceof Map<?, ?> fields && Boolean.TRUE.equals(fields.get("noGap"));
   }
 
-  private Map<String, Instant> times(Turn turn) {
+  private Map<String, Instant> times(RunGroup group) {
     Map<String, Instant> times = new HashMap<>();
-    for (String volume : turn.volumes())
+    for (String volume : group.volumes())
       if (runs.results().get(volume) instanceof Map<?, ?> fields
           && fields.get("time") instanceof String time) times.put(volume, Instant.parse(time));
     return times;
   }
 
   private void continueWith(List<String> rest) {
-    Input next = new Input(input.volumes(), input.run(), input.with(), input.atOnce(), rest);
+    Input next = new Input(input.volumes(), input.run(), input.with(), input.concurrency(), rest);
     continued = true;
     showProgress();
     try {
       Result result =
-          ChildRun.run(next.workflowType(), id.nextPart(), next.summary(), next, Result.class);
-      runs.done().addAll(result.done());
-      runs.nothingToDo().addAll(result.nothingToDo());
+          ChildRunner.run(
+              next.workflowType(), id.continuationId(), next.summary(), next, Result.class);
+      runs.completedVolumes().addAll(result.done());
+      runs.unchangedVolumes().addAll(result.nothingToDo());
       skipped.addAll(result.skipped());
       lost.addAll(result.lost());
       warnings.addAll(result.warnings());
       result.failed().forEach(runs::fail);
     } catch (TemporalFailure e) {
       if (CancellationScope.current().isCancelRequested()) throw e;
-      rest.forEach(volume -> runs.fail(volume, id.nextPart() + ": " + ChildRuns.reason(e)));
+      rest.forEach(
+          volume -> runs.fail(volume, id.continuationId() + ": " + ChildRunBatch.failureReason(e)));
     }
   }
 
   private void showProgress() {
-    String step = "running " + plan.words();
+    String step = "running " + plan.description();
     if (continued) {
-      steps.notes().at(step, id.nextPart());
+      steps.progressLog().beginStep(step, id.continuationId());
       return;
     }
     int all = plan.runs().size() + (input.rest() == null ? plan.detached().size() : 0);
     int before = input.rest() == null ? 0 : all - input.rest().size();
-    int over = runs.done().size() + runs.nothingToDo().size() + runs.failed().size();
-    steps.notes().at("%s; over: %d of %d".formatted(step, before + over + skipped.size(), all));
+    int over =
+        runs.completedVolumes().size() + runs.unchangedVolumes().size() + runs.failures().size();
+    steps
+        .progressLog()
+        .beginStep("%s; over: %d of %d".formatted(step, before + over + skipped.size(), all));
   }
 
   @Override
   public List<String> queued() {
-    return turns == null ? List.of() : turns.queued();
+    return queue == null ? List.of() : queue.queued();
   }
 
   @Override

@@ -18,5 +18,5 @@ public interface PointPlanActivities {
   /**
    * @param archive server name; null for the volume's primary archive
    */
-  PointPlan planPoint(String volume, String archive, WhichPoint which);
+  PointPlan planPoint(String volume, String archive, PointSelector which);
 }

@@ -1,10 +1,10 @@
 package io.backstay.workflow.core;
 
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.PointActivities;
-import io.backstay.activity.RefusalFailure;
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.temporal.failure.ApplicationFailure;
@@ -17,16 +17,18 @@ public record PointSteps(RunSteps steps) {
    * Waits until an archive can restore the point, and returns the name of that archive. Cancelling
    * the run ends the wait but does not affect the point.
    */
-  public String awaitRestorable(PointActivities.Awaited point) {
+  public String awaitRestorable(PointActivities.AwaitedPoint point) {
     String waiting =
         "waiting until %s can restore %s at gid %d"
             .formatted(String.join(" or ", point.archives()), point.volume(), point.gid());
-    steps.notes().at(waiting);
+    steps.progressLog().beginStep(waiting);
     String archive =
-        steps.await(PointActivities.class, waiting, points -> points.awaitPoint(point));
+        steps.callWithHeartbeats(
+            PointActivities.class, waiting, points -> points.awaitPoint(point));
     steps
-        .notes()
-        .did("%s can restore %s at gid %d".formatted(archive, point.volume(), point.gid()));
+        .progressLog()
+        .recordCompleted(
+            "%s can restore %s at gid %d".formatted(archive, point.volume(), point.gid()));
     return archive;
   }
 
@@ -39,23 +41,23 @@ public record PointSteps(RunSteps steps) {
    *
    * @param step unique name among the operations of this run
    */
-  public void prove(ProtectionRecord record, List<String> archives, String step) {
+  public void verifyWithSnapshot(VolumeRecord record, List<String> archives, String step) {
     try {
       awaitSnapshot(record, archives, step);
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.NEVER_RESTORABLE)) throw e;
+      if (!ApplicationFailures.hasCode(e, ErrorCode.NEVER_RESTORABLE)) throw e;
       awaitSnapshot(record, archives, step + "-2");
     }
   }
 
-  private void awaitSnapshot(ProtectionRecord record, List<String> archives, String step) {
+  private void awaitSnapshot(VolumeRecord record, List<String> archives, String step) {
     String volume = record.volume();
-    var order = steps.order(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
-    String doing = "taking a snapshot of " + volume;
-    Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
+    var request = steps.newRequest(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
+    String description = "taking a snapshot of " + volume;
+    Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
     for (String archive : archives)
       awaitRestorable(
-          new PointActivities.Awaited(
+          new PointActivities.AwaitedPoint(
               volume,
               cut.gid(),
               List.of(archive),

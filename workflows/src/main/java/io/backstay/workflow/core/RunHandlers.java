@@ -1,6 +1,6 @@
 package io.backstay.workflow.core;
 
-import io.backstay.activity.StepNews;
+import io.backstay.activity.ProgressUpdate;
 import io.temporal.workflow.QueryMethod;
 import io.temporal.workflow.SignalMethod;
 
@@ -19,5 +19,5 @@ public interface RunHandlers {
   @SignalMethod(
       name = "news",
       description = "sent by an activity to report its progress and what it is waiting for")
-  void news(StepNews news);
+  void progressUpdate(ProgressUpdate update);
 }

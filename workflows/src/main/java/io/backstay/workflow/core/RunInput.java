@@ -20,7 +20,7 @@ import java.util.TreeMap;
 public interface RunInput<R> extends StrictJson {
   String volume();
 
-  OperationKind kindOfRun();
+  OperationKind operationKind();
 
   /** The workflow type, as in {@code temporal workflow start --type}. */
   default String workflowType() {
@@ -34,7 +34,7 @@ public interface RunInput<R> extends StrictJson {
 
   /** The workflow id that the command line uses for such a run: {@code full-backup/vol0}. */
   default String workflowId() {
-    return kindOfRun().word() + "/" + volume();
+    return operationKind().externalName() + "/" + volume();
   }
 
   /** A one-line summary. */
@@ -42,7 +42,7 @@ public interface RunInput<R> extends StrictJson {
 
   /** Whether the run destroys data, so that an operator must permit it (rule U3). */
   default boolean needsGrant() {
-    return kindOfRun().destroys();
+    return operationKind().isDestructive();
   }
 
   /**
@@ -52,7 +52,8 @@ public interface RunInput<R> extends StrictJson {
    */
   default String inputHash() {
     Map<String, Object> fields =
-        new TreeMap<>(Cbor.json().convertValue(this, new TypeReference<Map<String, Object>>() {}));
+        new TreeMap<>(
+            Cbor.jsonMapper().convertValue(this, new TypeReference<Map<String, Object>>() {}));
     fields.remove("grant");
     fields.values().removeIf(Objects::isNull);
     return Cbor.hash(new TreeMap<>(Map.of("input", fields, "type", workflowType())));

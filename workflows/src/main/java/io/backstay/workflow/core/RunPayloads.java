@@ -19,9 +19,9 @@ import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.type.LogicalType;
 import com.fasterxml.jackson.datatype.jsr310.deser.InstantDeserializer;
-import io.backstay.activity.RefusalFailure;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Cbor;
 import io.temporal.api.common.v1.Payload;
 import io.temporal.api.failure.v1.Failure;
@@ -50,7 +50,7 @@ import java.util.stream.Collectors;
  * K7).
  */
 public final class RunPayloads {
-  private static final ObjectMapper STRICT = strict();
+  private static final ObjectMapper STRICT = strictMapper();
 
   /** Limits the length, because the text may contain the user's whole input. */
   private static final int REASON_BYTES_MAX = 1000;
@@ -60,14 +60,14 @@ public final class RunPayloads {
   /** The single converter shared by workers, clients and replays. */
   public static DataConverter converter() {
     return DefaultDataConverter.newDefaultInstance()
-        .withPayloadConverterOverrides(new Json())
-        .withFailureConverter(new RefusingConverter());
+        .withPayloadConverterOverrides(new JsonConverter())
+        .withFailureConverter(new BadInputFailureConverter());
   }
 
   /**
    * Reads JSON written by a user.
    *
-   * @throws IOException if the JSON is not valid for this type; {@link #reason} explains why
+   * @throws IOException if the JSON is not valid for this type; {@link #describeError} explains why
    */
   public static <T extends StrictJson> T read(byte[] json, Class<T> type) throws IOException {
     requireKnownFields(json, type);
@@ -86,8 +86,8 @@ public final class RunPayloads {
     }
   }
 
-  private static ObjectMapper strict() {
-    ObjectMapper mapper = Cbor.json().copy();
+  private static ObjectMapper strictMapper() {
+    ObjectMapper mapper = Cbor.jsonMapper().copy();
     mapper.enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     mapper.enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
     mapper.disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT);
@@ -109,14 +109,15 @@ public final class RunPayloads {
     mapper
         .coercionConfigFor(LogicalType.Boolean)
         .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail);
-    return mapper.registerModule(new SimpleModule().addDeserializer(Instant.class, new Moment()));
+    return mapper.registerModule(
+        new SimpleModule().addDeserializer(Instant.class, new StrictInstantDeserializer()));
   }
 
   /** A time must be a string, because a number could mean seconds or milliseconds. */
-  private static final class Moment extends StdDeserializer<Instant> {
+  private static final class StrictInstantDeserializer extends StdDeserializer<Instant> {
     private static final long serialVersionUID = 1L;
 
-    Moment() {
+    StrictInstantDeserializer() {
       super(Instant.class);
     }
 
@@ -131,8 +132,8 @@ public final class RunPayloads {
   }
 
   /** Describes the error in a JSON input in one sentence. */
-  public static String reason(Throwable e) {
-    return Summary.cut(
+  public static String describeError(Throwable e) {
+    return SummaryText.truncate(
         switch (e) {
           case UnrecognizedPropertyException unknown ->
               "unknown field '%s'; the valid fields are %s"
@@ -167,7 +168,7 @@ public final class RunPayloads {
     if (type == null) return "another value";
     if (type.isEnum())
       return Arrays.stream(type.getEnumConstants())
-          .map(one -> Cbor.json().convertValue(one, String.class))
+          .map(one -> Cbor.jsonMapper().convertValue(one, String.class))
           .collect(Collectors.joining(" or "));
     if (type == Boolean.class || type == boolean.class) return "true or false";
     if (type == Instant.class) return "a time such as \"2026-12-18T02:00:00Z\"";
@@ -177,16 +178,18 @@ public final class RunPayloads {
   }
 
   /** Strict for {@link StrictJson}, lenient for all other types. */
-  private static final class Json extends JacksonJsonPayloadConverter {
-    Json() {
-      super(Cbor.json());
+  private static final class JsonConverter extends JacksonJsonPayloadConverter {
+    JsonConverter() {
+      super(Cbor.jsonMapper());
     }
 
     @Override
     public Optional<Payload> toData(Object value) {
       Optional<Payload> payload = super.toData(value);
       try {
-        return payload.isEmpty() ? payload : Optional.of(DetachedGrants.takeOut(payload.get()));
+        return payload.isEmpty()
+            ? payload
+            : Optional.of(GrantMetadataCodec.moveToMetadata(payload.get()));
       } catch (IOException e) {
         throw new DataConverterException(e);
       }
@@ -195,28 +198,28 @@ public final class RunPayloads {
     @Override
     public <T> T fromData(Payload content, Class<T> valueClass, Type valueType) {
       try {
-        Payload whole = DetachedGrants.reinsert(content);
+        Payload whole = GrantMetadataCodec.reinsert(content);
         if (!StrictJson.class.isAssignableFrom(valueClass)) {
           return super.fromData(whole, valueClass, valueType);
         }
         byte[] json = whole.getData().toByteArray();
         return valueClass.cast(read(json, valueClass.asSubclass(StrictJson.class)));
       } catch (IOException e) {
-        throw new UnreadableInput(e);
+        throw new UnreadableInputException(e);
       }
     }
   }
 
-  private static final class UnreadableInput extends DataConverterException {
+  private static final class UnreadableInputException extends DataConverterException {
     private static final long serialVersionUID = 1L;
 
-    UnreadableInput(IOException cause) {
-      super("the input is not valid: " + reason(cause), cause);
+    UnreadableInputException(IOException cause) {
+      super("the input is not valid: " + describeError(cause), cause);
     }
   }
 
   /** Input that could not be read fails the run with type {@code bad-input} (rule F3). */
-  private static final class RefusingConverter implements FailureConverter {
+  private static final class BadInputFailureConverter implements FailureConverter {
     private final FailureConverter plain = new DefaultFailureConverter();
 
     @Override
@@ -227,17 +230,19 @@ public final class RunPayloads {
     @Override
     public Failure exceptionToFailure(Throwable thrown, DataConverter converter) {
       return plain.exceptionToFailure(
-          thrown instanceof DataConverterException unreadable ? refusal(unreadable) : thrown,
+          thrown instanceof DataConverterException unreadable ? error(unreadable) : thrown,
           converter);
     }
 
-    private static ApplicationFailure refusal(DataConverterException unreadable) {
-      return RefusalFailure.of(
-          unreadable instanceof UnreadableInput
-              ? Refusal.of(RefusalCode.BAD_INPUT, unreadable.getMessage())
+    private static ApplicationFailure error(DataConverterException unreadable) {
+      return ApplicationFailures.of(
+          unreadable instanceof UnreadableInputException
+              ? ErrorInfo.of(ErrorCode.BAD_INPUT, unreadable.getMessage())
                   .next("docs/reference/workflows.md describes the input of each workflow")
-              : Refusal.of(RefusalCode.BAD_INPUT, "Temporal has a value that Backstay cannot read")
-                  .found(reason(unreadable.getCause() == null ? unreadable : unreadable.getCause()))
+              : ErrorInfo.of(ErrorCode.BAD_INPUT, "Temporal has a value that Backstay cannot read")
+                  .found(
+                      describeError(
+                          unreadable.getCause() == null ? unreadable : unreadable.getCause()))
                   .next(
                       "pass a single JSON object with the encoding json/plain. If you"
                           + " completed one of the run's steps manually, start the run again"));

@@ -5,7 +5,7 @@ import io.backstay.model.OperationKind;
 
 /**
  * The result of the {@code status} query: the current step of a run. For the progress of an
- * operation, ask its server with {@link io.backstay.wire.Command.Watch} (rule K4).
+ * operation, ask its server with {@link io.backstay.wire.Command.WatchOperation} (rule K4).
  *
  * @param step description, such as "reserving", "sending vol0 to a0", "done"
  * @param plan description of the decisions; null before the plan is made
@@ -28,14 +28,14 @@ public record RunStatus(
     String child,
     String alarm,
     String waiting,
-    Share share) {
+    ProgressSlice share) {
   /**
    * @param doneBytes the bytes of the earlier steps
    * @param stepBytes the bytes of this step
    */
-  public record Share(long doneBytes, long stepBytes, long totalBytes) {
+  public record ProgressSlice(long doneBytes, long stepBytes, long totalBytes) {
     /** The run's progress when the step's operation has got this far. */
-    public long doneAt(long done, long total) {
+    public long overallBytesDone(long done, long total) {
       return total <= 0
           ? doneBytes
           : doneBytes + Math.round(stepBytes * Math.min(1, (double) done / total));

@@ -1,18 +1,18 @@
 package io.backstay.workflow.core;
 
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.OperationActivities;
-import io.backstay.activity.OperationActivities.Order;
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.activity.ReservationActivities;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
@@ -72,33 +72,33 @@ public final class RunSteps {
   private static final ActivityOptions SLOW =
       ActivityOptions.newBuilder(SHORT).setStartToCloseTimeout(Duration.ofSeconds(40)).build();
 
-  private final RunNotes notes;
+  private final RunProgressLog progressLog;
   private RunInput<?> input;
   private boolean hasPlanned;
 
   /** Call this while the workflow is constructed, so that it answers queries from the start. */
   public RunSteps(OperationKind kind) {
-    this.notes = new RunNotes(kind);
-    Workflow.registerListener(notes);
+    this.progressLog = new RunProgressLog(kind);
+    Workflow.registerListener(progressLog);
   }
 
-  public RunNotes notes() {
-    return notes;
+  public RunProgressLog progressLog() {
+    return progressLog;
   }
 
   /** Checks the input, which is null if a run was started in Temporal without one (rule F3). */
   public <T extends RunInput<?>> T begin(T given) {
     if (given == null) {
-      throw RefusalFailure.of(
-          Refusal.of(
-                  RefusalCode.BAD_INPUT,
+      throw ApplicationFailures.of(
+          ErrorInfo.of(
+                  ErrorCode.BAD_INPUT,
                   Workflow.getInfo().getWorkflowType()
                       + " requires a JSON object as input, but none was provided")
               .next("specify at least --input '{\"volume\":\"vol0\"}'"));
     }
     input = given;
-    notes.begin(given);
-    Workflow.upsertMemo(Map.of(Attributes.MEMO_VOLUME, Summary.of(given.volume())));
+    progressLog.begin(given);
+    Workflow.upsertMemo(Map.of(RunAttributes.MEMO_VOLUME, SummaryText.of(given.volume())));
     return given;
   }
 
@@ -110,71 +110,77 @@ public final class RunSteps {
   public void awaitGrant() {
     String waiting =
         "waiting for approval: backstay run approve " + Workflow.getInfo().getWorkflowId();
-    notes.at(waiting);
+    progressLog.beginStep(waiting);
     try {
-      run(() -> stub(OperationActivities.class, WATCH, waiting).awaitGrant(originalRun()));
+      run(() -> stub(OperationActivities.class, WATCH, waiting).awaitGrant(originalRunId()));
     } catch (TemporalFailure e) {
-      endForGood(); // Revoke any approval that arrives concurrently.
+      recordRunEnded(); // Revoke any approval that arrives concurrently.
       throw e;
     }
-    notes.did("approved by an operator");
+    progressLog.recordCompleted("approved by an operator");
   }
 
   /** The id of one of this run's operations. It stays the same after a reset (rule K3). */
   private String operation(String step) {
-    return originalRun() + "/" + step;
+    return originalRunId() + "/" + step;
   }
 
   /** The id with which the run first started. It survives a reset, and the loss of Temporal. */
-  public String originalRun() {
-    String kept = Workflow.getMemo(OpenRun.MEMO_ORIGINAL_RUN, String.class, String.class);
-    return kept != null ? kept : Workflow.getInfo().getOriginalExecutionRunId();
+  public String originalRunId() {
+    String saved = Workflow.getMemo(OpenRun.MEMO_ORIGINAL_RUN, String.class, String.class);
+    return saved != null ? saved : Workflow.getInfo().getOriginalExecutionRunId();
   }
 
   /** One operation of this run at one server, under the run's reservation. */
-  public Order order(String server, String step, long epoch, Work work) {
-    return new Order(server, operation(step), input.volume(), epoch, work, Optional.empty());
+  public OperationRequest newRequest(String server, String step, long epoch, Work work) {
+    return new OperationRequest(
+        server, operation(step), input.volume(), epoch, work, Optional.empty());
   }
 
   /** One operation of this run at one archive, with a hold instead of a reservation (rule X10). */
-  public Order orderHolding(String archive, String step, long gid, Work work) {
-    return orderHolding(input.volume(), archive, step, gid, work);
+  public OperationRequest newRequestWithHold(String archive, String step, long gid, Work work) {
+    return newRequestWithHold(input.volume(), archive, step, gid, work);
   }
 
   /**
-   * Like {@link #orderHolding(String, String, long, Work)}, for a run that reads several volumes.
+   * Like {@link #newRequestWithHold(String, String, long, Work)}, for a run that reads several
+   * volumes.
    */
-  public Order orderHolding(String volume, String archive, String step, long gid, Work work) {
-    return new Order(archive, operation(step), volume, 0, work, Optional.of(gid));
+  public OperationRequest newRequestWithHold(
+      String volume, String archive, String step, long gid, Work work) {
+    return new OperationRequest(archive, operation(step), volume, 0, work, Optional.of(gid));
   }
 
   /**
    * Reserves the volume, does the work and releases the volume, even if the work fails. A run that
    * lost its reservation has nothing to release (rule K2).
    */
-  public <R> R reserved(LongFunction<R> work) {
-    return reserved(input.kindOfRun(), work);
+  public <R> R withReservation(LongFunction<R> work) {
+    return withReservation(input.operationKind(), work);
   }
 
-  /** Like {@link #reserved(LongFunction)}, but for a different kind of operation than the run's. */
-  public <R> R reserved(OperationKind kind, LongFunction<R> work) {
-    notes.at("reserving " + input.volume());
+  /**
+   * Like {@link #withReservation(LongFunction)}, but for a different kind of operation than the
+   * run's.
+   */
+  public <R> R withReservation(OperationKind kind, LongFunction<R> work) {
+    progressLog.beginStep("reserving " + input.volume());
     // A quarantined copy has no reservations of its own (rule J4).
     var request =
         new ReservationActivities.Request(
-            Names.volumeOf(input.volume()),
+            Names.originalVolume(input.volume()),
             kind,
             Workflow.getInfo().getWorkflowId(),
-            originalRun(),
+            originalRunId(),
             input.inputHash());
     Reservation held;
     try {
       held = result(() -> reservations("reserve " + input.volume()).reserve(request));
     } catch (TemporalFailure e) {
-      if (kind.destroys()) endForGood();
+      if (kind.isDestructive()) recordRunEnded();
       throw e;
     }
-    notes.did("reserved %s with epoch %d".formatted(held.volume(), held.epoch()));
+    progressLog.recordCompleted("reserved %s with epoch %d".formatted(held.volume(), held.epoch()));
     R result;
     try {
       result = work.apply(held.epoch());
@@ -187,18 +193,18 @@ public final class RunSteps {
   }
 
   /**
-   * Like {@link #reserved}, but for a destructive run that needs no reservation. Once the run has
-   * finished, it can no longer destroy anything.
+   * Like {@link #withReservation}, but for a destructive run that needs no reservation. Once the
+   * run has finished, it can no longer destroy anything.
    */
-  public <R> R once(Supplier<R> work) {
+  public <R> R withSingleUseGrant(Supplier<R> work) {
     R result;
     try {
       result = work.get();
     } catch (TemporalFailure e) {
-      endForGood();
+      recordRunEnded();
       throw e;
     }
-    endForGood();
+    recordRunEnded();
     return result;
   }
 
@@ -207,43 +213,43 @@ public final class RunSteps {
    * resumed from an older copy of Temporal's database (rule K11). Releasing a reservation also
    * marks the run as finished.
    */
-  private void endForGood() {
+  private void recordRunEnded() {
     String ending = "record that this run has ended";
-    notes.at(ending);
-    runDetached(() -> reservations(ending).endRun(originalRun()));
+    progressLog.beginStep(ending);
+    runDetached(() -> reservations(ending).endRun(originalRunId()));
   }
 
   private void release(Reservation held) {
-    notes.at("releasing " + held.volume());
+    progressLog.beginStep("releasing " + held.volume());
     runDetached(
         () -> reservations("release " + held.volume()).release(held.volume(), held.epoch()));
-    notes.did("released " + held.volume());
+    progressLog.recordCompleted("released " + held.volume());
   }
 
   /** Makes a plan in an activity, displays it, and returns it (rule F1). */
   public <A, P extends Plan> P plan(Class<A> activities, Function<A, P> choice) {
-    notes.at("planning");
-    Optional<P> kept = hasPlanned ? Optional.empty() : keptPlan();
+    progressLog.beginStep("planning");
+    Optional<P> saved = hasPlanned ? Optional.empty() : savedPlan();
     hasPlanned = true;
-    P plan = kept.orElseGet(() -> call(activities, "plan", choice));
-    notes.planned(plan);
+    P plan = saved.orElseGet(() -> call(activities, "plan", choice));
+    progressLog.recordPlan(plan);
     if (plan.head().searchable()) {
       Workflow.upsertTypedSearchAttributes(
-          Attributes.VOLUME.valueSet(Summary.of(plan.volume())),
-          Attributes.SERVER.valueSet(plan.server()));
+          RunAttributes.VOLUME.valueSet(SummaryText.of(plan.volume())),
+          RunAttributes.SERVER.valueSet(plan.server()));
     }
     return plan;
   }
 
   /** The plan that the run had made before Temporal lost it (rule C1). */
   @SuppressWarnings("unchecked") // The same step of the same workflow made it.
-  private static <P extends Plan> Optional<P> keptPlan() {
-    OpenRun.KeptPlan kept =
-        Workflow.getMemo(Attributes.MEMO_PLAN, OpenRun.KeptPlan.class, OpenRun.KeptPlan.class);
+  private static <P extends Plan> Optional<P> savedPlan() {
+    OpenRun.SavedPlan saved =
+        Workflow.getMemo(RunAttributes.MEMO_PLAN, OpenRun.SavedPlan.class, OpenRun.SavedPlan.class);
     try {
-      return kept == null ? Optional.empty() : Optional.of((P) Plan.Kept.read(kept));
-    } catch (RefusedException e) {
-      throw RefusalFailure.of(e.refusal());
+      return saved == null ? Optional.empty() : Optional.of((P) Plan.Persistent.read(saved));
+    } catch (BackstayException e) {
+      throw ApplicationFailures.of(e.error());
     }
   }
 
@@ -252,90 +258,97 @@ public final class RunSteps {
    * or Temporal does not stop the operation (rule K3). A cancelled run ends here even if the
    * operation has completed, because Temporal discards the result.
    */
-  public <T extends WorkResult> T carryOut(Order order, String doing, Class<T> type) {
-    notes.at(doing, order);
-    T result = type.cast(watched(order, doing));
-    notes.did(doing);
-    if (CancellationScope.current().isCancelRequested()) throw cancelled(doing);
+  public <T extends WorkResult> T execute(
+      OperationRequest request, String description, Class<T> type) {
+    progressLog.beginStep(description, request);
+    T result = type.cast(watch(request, description));
+    progressLog.recordCompleted(description);
+    if (CancellationScope.current().isCancelRequested()) throw cancelled(description);
     return result;
   }
 
-  private WorkResult watched(Order order, String doing) {
+  private WorkResult watch(OperationRequest request, String description) {
     try {
-      return present(stub(OperationActivities.class, WATCH, doing).carryOut(order));
+      return requireResult(stub(OperationActivities.class, WATCH, description).execute(request));
     } catch (ActivityFailure e) {
-      if (!endedByCancel(e)) throw unwrapped(e);
-      stop(order, doing);
-      throw cancelled(doing);
+      if (!endedByCancel(e)) throw unwrap(e);
+      stop(request, description);
+      throw cancelled(description);
     }
   }
 
-  private void stop(Order order, String doing) {
-    notes.at("stopping: " + doing, order);
-    runDetached(() -> stub(OperationActivities.class, SHORT, "stop: " + doing).cancel(order));
+  private void stop(OperationRequest request, String description) {
+    progressLog.beginStep("stopping: " + description, request);
+    runDetached(
+        () -> stub(OperationActivities.class, SHORT, "stop: " + description).cancel(request));
   }
 
-  private static CanceledFailure cancelled(String doing) {
-    return new CanceledFailure("cancelled while " + doing);
+  private static CanceledFailure cancelled(String description) {
+    return new CanceledFailure("cancelled while " + description);
   }
 
   /** Holds the order's point during the work (rule X10). */
-  public <R> R holding(Order order, Supplier<R> work) {
-    String point = "point %d of %s".formatted(order.heldGid().orElseThrow(), order.volume());
-    notes.at("holding " + point);
-    send(OperationActivities.class, "hold " + point, operations -> operations.takeHold(order));
-    notes.did("held " + point);
+  public <R> R withHold(OperationRequest request, Supplier<R> work) {
+    String point = "point %d of %s".formatted(request.heldGid().orElseThrow(), request.volume());
+    progressLog.beginStep("holding " + point);
+    callVoid(
+        OperationActivities.class, "hold " + point, operations -> operations.takeHold(request));
+    progressLog.recordCompleted("held " + point);
     R result;
     try {
       result = work.get();
     } catch (TemporalFailure e) {
-      releasePoint(order, point);
+      releasePoint(request, point);
       throw e;
     }
-    releasePoint(order, point);
+    releasePoint(request, point);
     return result;
   }
 
-  private void releasePoint(Order order, String point) {
-    notes.at("releasing " + point);
+  private void releasePoint(OperationRequest request, String point) {
+    progressLog.beginStep("releasing " + point);
     runDetached(
-        () -> stub(OperationActivities.class, SHORT, "release " + point).releaseHold(order));
+        () -> stub(OperationActivities.class, SHORT, "release " + point).releaseHold(request));
   }
 
-  public Signed writeRecord(long epoch, ProtectionRecord record) {
+  public SignedContent writeRecord(long epoch, VolumeRecord record) {
     String writing = "write the record of " + record.volume();
-    notes().at(writing);
-    return result(() -> reservations(writing).writeProtection(epoch, record));
+    progressLog().beginStep(writing);
+    return result(() -> reservations(writing).writeVolumeRecord(epoch, record));
   }
 
-  public void tell(String server, long epoch, Signed record) {
+  public void sendRecord(String server, long epoch, SignedContent record) {
     String step = "record/" + server + "/" + epoch;
-    tell(server, step, epoch, record, "about the new record for " + input.volume());
+    sendRecord(server, step, epoch, record, "about the new record for " + input.volume());
   }
 
   /**
-   * Like {@link #tell(String, long, Signed)}.
+   * Like {@link #sendRecord(String, long, SignedContent)}.
    *
    * @param step unique name among the operations of this run
    * @param what human-readable description, such as "that a1 is the primary archive"
    */
-  public void tell(String server, String step, long epoch, Signed record, String what) {
-    carryOut(
-        order(server, step, epoch, new Work.SetVolume(record)),
+  public void sendRecord(
+      String server, String step, long epoch, SignedContent record, String what) {
+    execute(
+        newRequest(server, step, epoch, new Work.SetVolume(record)),
         "telling %s %s".formatted(server, what),
         WorkResult.VolumeSet.class);
   }
 
   /**
-   * Like {@link #tell(String, String, long, Signed, String)}, but skips a server that has lost the
-   * volume. That server gets the current record when the volume is restored.
+   * Like {@link #sendRecord(String, String, long, SignedContent, String)}, but skips a server that
+   * has lost the volume. That server gets the current record when the volume is restored.
    */
-  public void tellIfKnown(String server, String step, long epoch, Signed record, String what) {
+  public void sendRecordIfKnown(
+      String server, String step, long epoch, SignedContent record, String what) {
     try {
-      tell(server, step, epoch, record, what);
+      sendRecord(server, step, epoch, record, what);
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.UNKNOWN_VOLUME)) throw e;
-      notes().did("%s has lost the volume, and gets its record with the restore".formatted(server));
+      if (!ApplicationFailures.hasCode(e, ErrorCode.UNKNOWN_VOLUME)) throw e;
+      progressLog()
+          .recordCompleted(
+              "%s has lost the volume, and gets its record with the restore".formatted(server));
     }
   }
 
@@ -349,22 +362,23 @@ public final class RunSteps {
   }
 
   /** Like {@link #call(Class, String, Function)}, for an activity without a result. */
-  public <A> void send(Class<A> activities, String summary, Consumer<A> activity) {
+  public <A> void callVoid(Class<A> activities, String summary, Consumer<A> activity) {
     run(() -> activity.accept(stub(activities, SHORT, summary)));
   }
 
   /** Like {@link #call(Class, String, Function)}, for an activity that may take half a minute. */
-  public <A, R> R callSlowly(Class<A> activities, String summary, Function<A, R> activity) {
+  public <A, R> R callWithLongTimeout(
+      Class<A> activities, String summary, Function<A, R> activity) {
     return result(() -> activity.apply(stub(activities, SLOW, summary)));
   }
 
   /** Like {@link #call(Class, String, Function)}, for a long activity that sends heartbeats. */
-  public <A, R> R await(Class<A> activities, String summary, Function<A, R> activity) {
+  public <A, R> R callWithHeartbeats(Class<A> activities, String summary, Function<A, R> activity) {
     return result(() -> activity.apply(stub(activities, WATCH, summary)));
   }
 
-  /** Like {@link #await}, for an activity without a result. */
-  public <A> void awaitCompletion(Class<A> activities, String summary, Consumer<A> activity) {
+  /** Like {@link #callWithHeartbeats}, for an activity without a result. */
+  public <A> void runWithHeartbeats(Class<A> activities, String summary, Consumer<A> activity) {
     run(() -> activity.accept(stub(activities, WATCH, summary)));
   }
 
@@ -377,7 +391,7 @@ public final class RunSteps {
     try {
       return activity.get();
     } catch (ActivityFailure e) {
-      throw endedByCancel(e) ? cancelled(notes.step()) : unwrapped(e);
+      throw endedByCancel(e) ? cancelled(progressLog.step()) : unwrap(e);
     }
   }
 
@@ -389,14 +403,14 @@ public final class RunSteps {
   }
 
   private <R> R result(Supplier<R> activity) {
-    return present(call(activity));
+    return requireResult(call(activity));
   }
 
   /** Checks the result, because anyone can complete an activity with any value in the web UI. */
-  private static <R> R present(R result) {
+  private static <R> R requireResult(R result) {
     if (result != null) return result;
-    throw RefusalFailure.of(
-        Refusal.of(RefusalCode.BAD_INPUT, "a step was marked complete in Temporal without a result")
+    throw ApplicationFailures.of(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "a step was marked complete in Temporal without a result")
             .next("start the run again"));
   }
 
@@ -407,7 +421,7 @@ public final class RunSteps {
 
   /** Whether another run has taken over the volume. If so, nothing is rolled back (rule K2). */
   public static boolean isSuperseded(TemporalFailure failure) {
-    return RefusalFailure.isOf(failure, RefusalCode.SUPERSEDED);
+    return ApplicationFailures.hasCode(failure, ErrorCode.SUPERSEDED);
   }
 
   private static boolean endedByCancel(ActivityFailure failure) {
@@ -417,12 +431,13 @@ public final class RunSteps {
     return !refused && CancellationScope.current().isCancelRequested();
   }
 
-  private static TemporalFailure unwrapped(ActivityFailure failure) {
+  private static TemporalFailure unwrap(ActivityFailure failure) {
     return failure.getCause() instanceof TemporalFailure cause ? cause : failure;
   }
 
   private static <T> T stub(Class<T> activities, ActivityOptions options, String summary) {
     return Workflow.newActivityStub(
-        activities, ActivityOptions.newBuilder(options).setSummary(Summary.of(summary)).build());
+        activities,
+        ActivityOptions.newBuilder(options).setSummary(SummaryText.of(summary)).build());
   }
 }

@@ -8,5 +8,5 @@ import io.temporal.activity.ActivityInterface;
  */
 @ActivityInterface
 public interface DqlitePlanActivities {
-  RaftPlan planRecoverRaft(RecoverRaftWorkflow.Input input);
+  DqliteRecoveryPlan planRecoverDqlite(RecoverDqliteWorkflow.Input input);
 }

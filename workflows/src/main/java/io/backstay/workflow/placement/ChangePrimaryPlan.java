@@ -1,15 +1,15 @@
 package io.backstay.workflow.placement;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.GroupServers;
-import io.backstay.policy.Lateness;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.Plan;
-import io.backstay.policy.PointChoice;
+import io.backstay.policy.PointFinder;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -27,42 +27,43 @@ import java.util.Optional;
  * @param gapSeconds how far the new primary archive lags behind the other archives
  */
 public record ChangePrimaryPlan(
-    Head head, ProtectionRecord record, String before, Optional<Long> gapSeconds) implements Plan {
+    Head head, VolumeRecord record, String before, Optional<Long> gapSeconds) implements Plan {
   /**
-   * @param facts the volume's facts by server name, from the new primary archive, the storage
-   *     server and, for a plain volume, the other reachable archives
+   * @param info the volume's facts by server name, from the new primary archive, the storage server
+   *     and, for a plain volume, the other reachable archives
    * @param acceptGap whether to proceed if the archive lacks points that another archive has
-   * @throws RefusedException {@code wrong-state}
+   * @throws BackstayException {@code wrong-state}
    */
   public static ChangePrimaryPlan choose(
       Head head,
-      ProtectionRecord record,
+      VolumeRecord record,
       String to,
-      Map<String, Reply.VolumeFacts> facts,
+      Map<String, Reply.VolumeInfo> info,
       boolean acceptGap)
-      throws RefusedException {
-    Optional<Instant> there = Optional.ofNullable(facts.get(to)).flatMap(Lateness::upToDateAt);
+      throws BackstayException {
+    Optional<Instant> there = Optional.ofNullable(info.get(to)).flatMap(OverdueChecker::upToDateAt);
     if (there.isEmpty())
-      throw refused(record, to, "that archive has no restorable point for the volume")
-          .get("backstay replicate %s --to %s".formatted(record.volume(), to));
-    Optional<Duration> gap = gap(record, to, there.get(), facts);
-    boolean isKnown = record.primary().equals(to) || facts.containsKey(record.primary());
+      throw errorFactory(record, to, "that archive has no restorable point for the volume")
+          .create("backstay replicate %s --to %s".formatted(record.volume(), to));
+    Optional<Duration> gap = gap(record, to, there.get(), info);
+    boolean isKnown = record.primary().equals(to) || info.containsKey(record.primary());
     if (!acceptGap && !isKnown && record.kind() == VolumeKind.PLAIN)
-      throw refused(
+      throw errorFactory(
               record,
               to,
               "%s does not answer and may have newer points".formatted(record.primary()))
-          .get("use --accept-gap to change the primary archive anyway; no point is deleted");
-    if (!acceptGap && gap.filter(it -> it.compareTo(PointChoice.maxGap(record)) > 0).isPresent())
-      throw refused(
+          .create("use --accept-gap to change the primary archive anyway; no point is deleted");
+    if (!acceptGap
+        && gap.filter(it -> it.compareTo(PointFinder.defaultMaxGap(record)) > 0).isPresent())
+      throw errorFactory(
               record,
               to,
               "that archive's newest point is %s behind the newest data"
-                  .formatted(Plan.span(gap.get())))
-          .get(
+                  .formatted(Plan.formatDuration(gap.get())))
+          .create(
               "wait, or run 'backstay replicate %s --to %s'; to change the primary archive anyway, add --accept-gap"
                   .formatted(record.volume(), to));
-    ProtectionRecord next =
+    VolumeRecord next =
         record.primary().equals(to) && record.preferredPrimary().isEmpty()
             ? record
             : record.withPrimary(to);
@@ -74,7 +75,7 @@ public record ChangePrimaryPlan(
    *
    * @param current the record that the plan was made from
    */
-  public ChangePrimaryPlan temporary(ProtectionRecord current) {
+  public ChangePrimaryPlan asFailover(VolumeRecord current) {
     String to = record.primary();
     return new ChangePrimaryPlan(
         head, before.equals(to) ? current : current.withTemporaryPrimary(to), before, gapSeconds);
@@ -83,28 +84,28 @@ public record ChangePrimaryPlan(
   /**
    * Performs the checks that do not require contacting the archive.
    *
-   * @throws RefusedException {@code unknown-server} or {@code wrong-state}
+   * @throws BackstayException {@code unknown-server} or {@code wrong-state}
    */
-  public static void requireCopy(CatalogView view, ProtectionRecord record, String to)
-      throws RefusedException {
-    new GroupServers(view).named(to, Role.ARCHIVE);
-    if (!record.copies().contains(to))
-      throw refused(record, to, "that archive has no copy of the volume")
-          .get("backstay replicate %s --to %s".formatted(record.volume(), to));
+  public static void requireCopy(CatalogView view, VolumeRecord record, String to)
+      throws BackstayException {
+    new ServerResolver(view).byName(to, Role.ARCHIVE);
+    if (!record.allArchives().contains(to))
+      throw errorFactory(record, to, "that archive has no copy of the volume")
+          .create("backstay replicate %s --to %s".formatted(record.volume(), to));
     // An archive that does not receive the log would never get the diffs that the others have.
     if (record.streamsTo(record.primary()) && !record.streamsTo(to))
-      throw refused(record, to, "that archive does not receive the volume's log")
-          .get("backstay synchronize %s --archive %s".formatted(record.volume(), to));
+      throw errorFactory(record, to, "that archive does not receive the volume's log")
+          .create("backstay synchronize %s --archive %s".formatted(record.volume(), to));
   }
 
   /** How far the archive lags behind the newest cut or another archive's newest point. */
   private static Optional<Duration> gap(
-      ProtectionRecord record, String to, Instant there, Map<String, Reply.VolumeFacts> facts) {
+      VolumeRecord record, String to, Instant there, Map<String, Reply.VolumeInfo> info) {
     List<Instant> others = new ArrayList<>();
-    facts.forEach((server, answer) -> {
+    info.forEach((server, reply) -> {
       if (server.equals(record.storage()))
-        answer.log().flatMap(log -> log.newestCut()).ifPresent(cut -> others.add(cut.time()));
-      else if (!server.equals(to)) Lateness.upToDateAt(answer).ifPresent(others::add);
+        reply.log().flatMap(log -> log.newestCut()).ifPresent(cut -> others.add(cut.time()));
+      else if (!server.equals(to)) OverdueChecker.upToDateAt(reply).ifPresent(others::add);
     });
     return others.stream()
         .max(Instant::compareTo)
@@ -112,19 +113,19 @@ public record ChangePrimaryPlan(
         .map(gap -> gap.isNegative() ? Duration.ZERO : gap);
   }
 
-  private interface Refusing {
-    RefusedException get(String next);
+  private interface ErrorFactory {
+    BackstayException create(String next);
   }
 
-  private static Refusing refused(ProtectionRecord record, String to, String why) {
+  private static ErrorFactory errorFactory(VolumeRecord record, String to, String reason) {
     return next ->
-        new RefusedException(
-            Refusal.of(
-                    RefusalCode.WRONG_STATE,
+        new BackstayException(
+            ErrorInfo.of(
+                    ErrorCode.WRONG_STATE,
                     "%s cannot become the primary archive of %s right now"
                         .formatted(to, record.volume()))
                 .attempted("make %s the primary archive of %s".formatted(to, record.volume()))
-                .found(why)
+                .found(reason)
                 .next(next));
   }
 
@@ -139,7 +140,7 @@ public record ChangePrimaryPlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return before.equals(record.primary())
         ? "%s is already the primary archive of %s".formatted(before, volume())
         : "make %s the primary archive of %s instead of %s"

@@ -30,15 +30,15 @@ public interface ChangePrimaryWorkflow {
     }
 
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (to == null)
         throw new IllegalArgumentException("'to' is missing: specify the new primary archive");
-      Names.require("server", to);
+      Names.requireValid("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SET_VOLUME;
     }
 
@@ -60,7 +60,7 @@ public interface ChangePrimaryWorkflow {
    * @param rateLimit such as "100MiB/s"; null for no limit
    */
   record Failover(boolean full, String rateLimit) {
-    RunInput<?> backup(String volume) {
+    RunInput<?> backupInput(String volume) {
       return full
           ? new FullBackupWorkflow.Input(volume, rateLimit, null)
           : new HashBackupWorkflow.Input(volume, rateLimit, null);

@@ -1,9 +1,9 @@
 package io.backstay.workflow.placement;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
-import io.backstay.workflow.core.LaterRun;
-import io.backstay.workflow.core.RoundActivities;
+import io.backstay.model.SignedContent;
+import io.backstay.workflow.core.DetachedRunStarter;
+import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
 import java.util.Optional;
@@ -20,27 +20,28 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     Optional<RunInput<?>> backup =
-        Optional.ofNullable(input.failover()).map(failover -> failover.backup(input.volume()));
+        Optional.ofNullable(input.failover()).map(failover -> failover.backupInput(input.volume()));
     backup.ifPresent(waiting -> terminate(waiting.workflowId(), input.to()));
-    Result result = steps.reserved(epoch -> changed(input, epoch));
-    backup.ifPresent(LaterRun::begin);
-    steps.notes().over();
+    Result result = steps.withReservation(epoch -> changePrimary(input, epoch));
+    backup.ifPresent(DetachedRunStarter::start);
+    steps.progressLog().finish();
     return result;
   }
 
   /** A cancellation could wait for the unreachable archive. */
   private void terminate(String backup, String to) {
     String reason = "its archive is unreachable, so a new backup to %s replaces it".formatted(to);
-    steps.call(RoundActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
-    steps.notes().did("terminated %s: %s".formatted(backup, reason));
+    steps.call(
+        RunControlActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+    steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
   }
 
-  private Result changed(Input input, long epoch) {
+  private Result changePrimary(Input input, long epoch) {
     ChangePrimaryPlan plan =
         steps.plan(PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
-    Signed signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
     for (String server : plan.record().archiveAndStorage(input.to()))
-      steps.tellIfKnown(
+      steps.sendRecordIfKnown(
           server,
           "primary/" + server,
           epoch,

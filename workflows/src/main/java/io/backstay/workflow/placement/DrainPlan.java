@@ -1,13 +1,13 @@
 package io.backstay.workflow.placement;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Standby;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.Reply;
 import java.util.List;
@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  */
 public record DrainPlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     String leaving,
     Step step,
     String to,
@@ -67,30 +67,32 @@ public record DrainPlan(
    * @param to the server that takes over; empty to pick a server that the volume already uses
    * @param acceptGap whether to continue without data that only the drained server has
    */
-  public record Wanted(String leaving, Optional<String> to, boolean acceptGap) {}
+  public record Request(String leaving, Optional<String> to, boolean acceptGap) {}
 
   /**
-   * @param answers the volume's facts by server; empty for a server that does not know the volume
-   * @throws RefusedException {@code wrong-state} if the volume cannot leave the server now
+   * @param replies the volume's facts by server; empty for a server that does not know the volume
+   * @throws BackstayException {@code wrong-state} if the volume cannot leave the server now
    */
   public static DrainPlan choose(
       Head head,
-      ProtectionRecord record,
-      Wanted wanted,
-      Map<String, Optional<Reply.VolumeFacts>> answers)
-      throws RefusedException {
-    String server = wanted.leaving();
-    Choice choice = new Choice(head, record, wanted, answers);
-    if (record.storages().contains(server)) return choice.storage();
-    if (record.copies().contains(server)) return choice.archive();
-    if (record.dependsOn(server)) return choice.proxy();
+      VolumeRecord record,
+      Request request,
+      Map<String, Optional<Reply.VolumeInfo>> replies)
+      throws BackstayException {
+    String server = request.leaving();
+    StepSelector stepSelector = new StepSelector(head, record, request, replies);
+    if (record.storages().contains(server)) return stepSelector.drainStorage();
+    if (record.allArchives().contains(server)) return stepSelector.drainArchive();
+    if (record.dependsOn(server)) return stepSelector.drainProxy();
     // An earlier run may have stopped before it notified the storage server.
-    return choice.isKnownToStorage() ? choice.step(Step.NOTHING, "") : choice.leave(record);
+    return stepSelector.isKnownToStorage()
+        ? stepSelector.step(Step.NOTHING, "")
+        : stepSelector.leave(record);
   }
 
   /** The refusal that ends the run when the wait times out. */
-  public Refusal onlyCopy() {
-    return stillNeeded(
+  public ErrorInfo onlyCopyError() {
+    return stillNeededError(
         record,
         leaving,
         "%s has the only copy and does not answer".formatted(leaving),
@@ -98,57 +100,57 @@ public record DrainPlan(
             .formatted(leaving));
   }
 
-  private static Refusal stillNeeded(
-      ProtectionRecord record, String leaving, String found, String next) {
-    return Refusal.of(
-            RefusalCode.WRONG_STATE, "%s still needs %s".formatted(record.volume(), leaving))
+  private static ErrorInfo stillNeededError(
+      VolumeRecord record, String leaving, String found, String next) {
+    return ErrorInfo.of(
+            ErrorCode.WRONG_STATE, "%s still needs %s".formatted(record.volume(), leaving))
         .attempted("move %s off %s".formatted(record.volume(), leaving))
         .found(found)
         .next(next);
   }
 
-  private record Choice(
+  private record StepSelector(
       Head head,
-      ProtectionRecord record,
-      Wanted wanted,
-      Map<String, Optional<Reply.VolumeFacts>> answers) {
+      VolumeRecord record,
+      Request request,
+      Map<String, Optional<Reply.VolumeInfo>> replies) {
     private DrainPlan step(Step step, String to) {
-      return new DrainPlan(head, record, wanted.leaving(), step, to, List.of(), List.of());
+      return new DrainPlan(head, record, request.leaving(), step, to, List.of(), List.of());
     }
 
-    private DrainPlan leave(ProtectionRecord next, String... provenBy) {
+    private DrainPlan leave(VolumeRecord next, String... provenBy) {
       return new DrainPlan(
-          head, next, wanted.leaving(), Step.LEAVE, "", List.of(), List.of(provenBy));
+          head, next, request.leaving(), Step.LEAVE, "", List.of(), List.of(provenBy));
     }
 
-    private Optional<Reply.VolumeFacts> facts(String server) {
-      return answers.getOrDefault(server, Optional.empty());
+    private Optional<Reply.VolumeInfo> info(String server) {
+      return replies.getOrDefault(server, Optional.empty());
     }
 
     private boolean isKnownToStorage() {
-      return facts(record.storage())
-          .filter(facts -> facts.recordVersion() < record.version())
+      return info(record.storage())
+          .filter(info -> info.recordVersion() < record.version())
           .isEmpty();
     }
 
     /**
      * Clients write directly to each storage server; only the user can disconnect them (rule R8).
      */
-    private DrainPlan storage() throws RefusedException {
+    private DrainPlan drainStorage() throws BackstayException {
       String volume = record.volume();
-      String leaving = wanted.leaving();
+      String leaving = request.leaving();
       if (record.standby(leaving).isPresent())
-        throw refused(
+        throw error(
             leaving + " is a standby, and clients may still be writing to it",
             "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --server %1$s'"
                 .formatted(leaving, volume));
       Optional<String> standby =
-          wanted
+          request
               .to()
               .or(() -> record.standbys().stream().map(Standby::storage).findFirst())
               .filter(to -> record.standby(to).isPresent());
       if (standby.isPresent()) return step(Step.SWITCH_TARGET, standby.get());
-      throw refused(
+      throw error(
           leaving + " serves the volume, which has no standby",
           record.kind() == VolumeKind.LOGGED
               ? "run 'backstay volume standby add %s --server STORAGE', have the clients write to both servers, then rerun the command"
@@ -157,16 +159,16 @@ public record DrainPlan(
                   .formatted(volume));
     }
 
-    private DrainPlan archive() throws RefusedException {
-      String leaving = wanted.leaving();
+    private DrainPlan drainArchive() throws BackstayException {
+      String leaving = request.leaving();
       boolean isPrimary = record.primary().equals(leaving);
       // Without its source, a volume has no new log, and its copies can only be replicated.
       boolean isSourceLost =
-          answers.containsKey(record.storage()) && facts(record.storage()).isEmpty();
-      boolean getsLog = record.streamsTo(leaving) && !(isSourceLost && wanted.acceptGap());
-      String to = wanted.to().orElseGet(() -> otherCopy().orElse(leaving));
+          replies.containsKey(record.storage()) && info(record.storage()).isEmpty();
+      boolean getsLog = record.streamsTo(leaving) && !(isSourceLost && request.acceptGap());
+      String to = request.to().orElseGet(() -> otherCopy().orElse(leaving));
       if (to.equals(leaving))
-        throw refused(
+        throw error(
             "no other archive has a copy or can receive one",
             "add an archive: backstay up --archives N");
       boolean isReady = getsLog ? record.archives().contains(to) : hasAll(to);
@@ -175,15 +177,16 @@ public record DrainPlan(
       // volume, the newest points have already been compared.
       if (isReady) return getsLog ? leave(without(), to) : leave(without());
       Step copy = getsLog ? Step.SYNCHRONIZE : Step.REPLICATE;
-      if (!isPrimary || answers.containsKey(leaving)) return step(copy, to);
+      if (!isPrimary || replies.containsKey(leaving)) return step(copy, to);
       // The copy is taken from the primary archive, so another archive must become the primary
       // first.
-      Optional<String> other = record.copies().stream().filter(answers::containsKey).findFirst();
+      Optional<String> other =
+          record.allArchives().stream().filter(replies::containsKey).findFirst();
       if (other.isPresent() && (!getsLog || record.archives().contains(other.get())))
         return step(Step.CHANGE_PRIMARY, other.get());
-      if (!wanted.acceptGap()) return step(Step.WAIT, leaving);
+      if (!request.acceptGap()) return step(Step.WAIT, leaving);
       if (isSourceLost)
-        throw refused(
+        throw error(
             "%s has the only copy, and %s has lost the volume, so no new backup can be made"
                 .formatted(leaving, record.storage()),
             "restart %s, or restore the volume from a bucket; if all its data is lost, run 'backstay volume delete %s'"
@@ -194,71 +197,72 @@ public record DrainPlan(
 
     private DrainPlan takeOver(Step backup, String archive) {
       // Drop the lost server now, or the replication that follows the backup would wait for it.
-      ProtectionRecord next =
+      VolumeRecord next =
           record
               .withReplica(archive)
               .withPrimary(archive)
-              .withoutServer(wanted.leaving())
+              .withoutServer(request.leaving())
               .withVersion(record.version() + 1);
-      return new DrainPlan(head, next, wanted.leaving(), backup, archive, List.of(), List.of());
+      return new DrainPlan(head, next, request.leaving(), backup, archive, List.of(), List.of());
     }
 
-    private ProtectionRecord without() {
-      return record.withoutServer(wanted.leaving());
+    private VolumeRecord without() {
+      return record.withoutServer(request.leaving());
     }
 
     /** Prefers an archive that receives the log. */
     private Optional<String> otherCopy() {
-      return record.copiesBut(wanted.leaving()).stream().findFirst();
+      return record.allArchivesExcept(request.leaving()).stream().findFirst();
     }
 
     /** Whether the archive has the drained archive's newest point, as far as is known. */
     private boolean hasAll(String archive) {
-      long least = answers.containsKey(wanted.leaving()) ? newest(wanted.leaving()) : 0;
-      return record.copies().contains(archive)
-          && facts(archive).isPresent()
+      long least = replies.containsKey(request.leaving()) ? newest(request.leaving()) : 0;
+      return record.allArchives().contains(archive)
+          && info(archive).isPresent()
           && newest(archive) >= least;
     }
 
     private long newest(String archive) {
-      return facts(archive).flatMap(Reply.VolumeFacts::newest).map(Point::gid).orElse(-1L);
+      return info(archive).flatMap(Reply.VolumeInfo::newestPoint).map(Point::gid).orElse(-1L);
     }
 
-    private DrainPlan proxy() throws RefusedException {
-      String leaving = wanted.leaving();
-      Shipping shipping = record.shipping().orElseThrow();
+    private DrainPlan drainProxy() throws BackstayException {
+      String leaving = request.leaving();
+      ShippingSettings shipping = record.shipping().orElseThrow();
       if (shipping.proxies().contains(leaving)) {
         List<String> proxies =
             shipping.proxies().stream()
-                .flatMap(one -> one.equals(leaving) ? wanted.to().stream() : Stream.of(one))
+                .flatMap(one -> one.equals(leaving) ? request.to().stream() : Stream.of(one))
                 .distinct()
                 .toList();
         if (proxies.isEmpty())
-          throw refused("there is no other proxy", "add a proxy: backstay up --proxies N");
+          throw error("there is no other proxy", "add a proxy: backstay up --proxies N");
         return new DrainPlan(head, record, leaving, Step.CHANGE_PROXIES, "", proxies, List.of());
       }
-      if (wanted.acceptGap()) return leave(without());
-      requireNothingOwed();
+      if (request.acceptGap()) return leave(without());
+      requireNothingPending();
       return leave(without(), record.archives().toArray(String[]::new));
     }
 
     /**
      * If the proxy is unreachable, a new point at the archives is the proof that no diffs remain.
      */
-    private void requireNothingOwed() throws RefusedException {
-      String proxy = wanted.leaving();
-      Optional<Reply.SpoolFacts> spool = facts(proxy).flatMap(Reply.VolumeFacts::spool);
-      if (spool.filter(facts -> facts.diffs() > 0 || facts.taking().isPresent()).isEmpty()) return;
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.STARTING,
+    private void requireNothingPending() throws BackstayException {
+      String proxy = request.leaving();
+      Optional<Reply.SpoolInfo> spool = info(proxy).flatMap(Reply.VolumeInfo::spool);
+      if (spool.filter(info -> info.diffs() > 0 || info.receivingSession().isPresent()).isEmpty())
+        return;
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.STARTING,
                   "%s still has unsent diffs for %s (count: %d)"
                       .formatted(proxy, record.volume(), spool.get().diffs()))
               .next("Backstay will wait until the diffs reach the archives"));
     }
 
-    private RefusedException refused(String found, String next) {
-      return new RefusedException(stillNeeded(record, wanted.leaving(), found, next));
+    private BackstayException error(String found, String next) {
+      return new BackstayException(stillNeededError(record, request.leaving(), found, next));
     }
   }
 
@@ -273,7 +277,7 @@ public record DrainPlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return switch (step) {
       case SYNCHRONIZE, REPLICATE -> "copy %s to %s".formatted(volume(), to);
       case CHANGE_PRIMARY -> "make %s the primary archive of %s".formatted(to, volume());

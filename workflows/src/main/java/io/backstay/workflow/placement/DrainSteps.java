@@ -1,14 +1,14 @@
 package io.backstay.workflow.placement;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
-import io.backstay.workflow.core.ChildRun;
+import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.replication.ReplicateWorkflow;
@@ -29,42 +29,43 @@ final class DrainSteps {
 
   static void run(RunSteps steps, DrainPlan plan, DrainVolumeWorkflow.Input input) {
     RunInput<?> run = run(plan, input);
-    String id = input.workflowId() + "/" + run.kindOfRun().word();
-    ChildRun.run(steps.notes(), id, run, Object.class);
-    steps.notes().did(plan.words());
+    String id = input.workflowId() + "/" + run.operationKind().externalName();
+    ChildRunner.run(steps.progressLog(), id, run, Object.class);
+    steps.progressLog().recordCompleted(plan.description());
   }
 
   /**
    * @param count number of waits, including this one
    */
   static void await(RunSteps steps, DrainPlan plan, int count) {
-    if (count > WAITS_MAX) throw RefusalFailure.of(plan.onlyCopy());
-    steps.notes().at(plan.words());
+    if (count > WAITS_MAX) throw ApplicationFailures.of(plan.onlyCopyError());
+    steps.progressLog().beginStep(plan.description());
     Workflow.sleep(WAIT);
   }
 
   /** Makes another archive the primary, even if it lacks points; a backup follows. */
-  static void takeOver(RunSteps steps, DrainPlan plan) {
+  static void forcePrimary(RunSteps steps, DrainPlan plan) {
     String volume = plan.volume();
-    steps.reserved(
+    steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {
-          Signed signed = steps.writeRecord(epoch, plan.record());
+          SignedContent signed = steps.writeRecord(epoch, plan.record());
           if (plan.step() == DrainPlan.Step.FULL_BACKUP)
-            steps.carryOut(
-                steps.order(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
+            steps.execute(
+                steps.newRequest(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
                 "adding %s at %s".formatted(volume, plan.to()),
                 WorkResult.VolumeAdded.class);
-          tell(steps, plan, epoch, signed, "primary");
+          sendRecord(steps, plan, epoch, signed, "primary");
           return signed;
         });
   }
 
   /** The storage server and primary archive get the new record now; other servers get it later. */
-  static void tell(RunSteps steps, DrainPlan plan, long epoch, Signed signed, String step) {
-    ProtectionRecord record = plan.record();
+  static void sendRecord(
+      RunSteps steps, DrainPlan plan, long epoch, SignedContent signed, String step) {
+    VolumeRecord record = plan.record();
     for (String server : record.archiveAndStorage(record.primary()).reversed())
-      steps.tellIfKnown(
+      steps.sendRecordIfKnown(
           server,
           step + "/" + server,
           epoch,

@@ -25,21 +25,21 @@ public interface DrainVolumeWorkflow {
   record Input(String volume, String server, String to, Boolean acceptGap)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (server == null)
         throw new IllegalArgumentException(
             "'server' is missing: specify the server to move the volume off");
-      Names.require("server", server);
-      if (to != null) Names.require("server", to);
+      Names.requireValid("server", server);
+      if (to != null) Names.requireValid("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
     }
 
-    public DrainPlan.Wanted wanted() {
-      return new DrainPlan.Wanted(server, Optional.ofNullable(to), acceptGap);
+    public DrainPlan.Request toRequest() {
+      return new DrainPlan.Request(server, Optional.ofNullable(to), acceptGap);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.DRAIN;
     }
 

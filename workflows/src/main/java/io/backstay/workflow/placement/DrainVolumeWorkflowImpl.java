@@ -1,9 +1,9 @@
 package io.backstay.workflow.placement;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.placement.DrainPlan.Step;
@@ -25,21 +25,21 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
           steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
       switch (plan.step()) {
         case NOTHING -> {
-          steps.notes().over();
+          steps.progressLog().finish();
           return new Result(input.volume(), input.server(), done > waits);
         }
         case WAIT -> DrainSteps.await(steps, plan, ++waits);
         case LEAVE -> leave(input, plan, "leave-" + done);
         case FULL_BACKUP, HASH_BACKUP -> {
-          DrainSteps.takeOver(steps, plan);
+          DrainSteps.forcePrimary(steps, plan);
           DrainSteps.run(steps, plan, input);
         }
         default -> DrainSteps.run(steps, plan, input);
       }
     }
-    throw RefusalFailure.of(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+    throw ApplicationFailures.of(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 input.volume() + " is repeatedly being changed by other runs")
             .attempted(input.summary())
             .next("wait for those runs to finish (see backstay run list), then rerun the command"));
@@ -51,14 +51,14 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
    */
   private void leave(Input input, DrainPlan plan, String step) {
     if (!plan.provenBy().isEmpty())
-      new PointSteps(steps).prove(plan.record(), plan.provenBy(), step);
-    steps.reserved(
+      new PointSteps(steps).verifyWithSnapshot(plan.record(), plan.provenBy(), step);
+    steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {
           DrainPlan now =
               steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
           if (now.step() != Step.LEAVE || !now.provenBy().equals(plan.provenBy())) return now;
-          DrainSteps.tell(steps, now, epoch, steps.writeRecord(epoch, now.record()), step);
+          DrainSteps.sendRecord(steps, now, epoch, steps.writeRecord(epoch, now.record()), step);
           return now;
         });
   }

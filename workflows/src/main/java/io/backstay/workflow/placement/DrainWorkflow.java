@@ -27,8 +27,8 @@ public interface DrainWorkflow {
     public Input {
       if (server == null)
         throw new IllegalArgumentException("'server' is missing: specify the server to drain");
-      Names.require("server", server);
-      if (to != null) Names.require("server", to);
+      Names.requireValid("server", server);
+      if (to != null) Names.requireValid("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
     }
 
@@ -39,7 +39,7 @@ public interface DrainWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.DRAIN;
     }
 

@@ -2,10 +2,10 @@ package io.backstay.workflow.placement;
 
 import io.backstay.model.OperationKind;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.workflow.core.ChildRuns;
+import io.backstay.workflow.core.ChildRunBatch;
 import io.backstay.workflow.core.RunSteps;
 
-/** Starts one {@link DrainVolumeWorkflow} per volume: see {@link ChildRuns}. */
+/** Starts one {@link DrainVolumeWorkflow} per volume: see {@link ChildRunBatch}. */
 public final class DrainWorkflowImpl implements DrainWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.DRAIN);
 
@@ -15,10 +15,13 @@ public final class DrainWorkflowImpl implements DrainWorkflow {
     ForEachPlan plan =
         steps.plan(PlacementPlanActivities.class, planner -> planner.planDrain(input));
     var runs =
-        new ChildRuns<>(
-            steps.notes(), DrainVolumeWorkflow.Result.class, DrainVolumeWorkflow.Result::moved);
+        new ChildRunBatch<>(
+            steps.progressLog(),
+            DrainVolumeWorkflow.Result.class,
+            DrainVolumeWorkflow.Result::moved);
     runs.run(plan);
-    steps.notes().over();
-    return new Result(input.server(), runs.done(), runs.nothingToDo(), runs.failed());
+    steps.progressLog().finish();
+    return new Result(
+        input.server(), runs.completedVolumes(), runs.unchangedVolumes(), runs.failures());
   }
 }

@@ -26,7 +26,7 @@ public record NewCopiesPlan(ForEachPlan copies, Map<String, String> waiting) imp
   }
 
   @Override
-  public String words() {
-    return copies.words();
+  public String description() {
+    return copies.description();
   }
 }

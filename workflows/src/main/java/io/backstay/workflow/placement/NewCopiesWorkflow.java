@@ -25,7 +25,7 @@ public interface NewCopiesWorkflow {
   record Input(List<String> volumes, Boolean automatic) implements RunInput<Result> {
     public Input {
       volumes = volumes == null ? List.of() : volumes;
-      volumes.forEach(volume -> Names.require("volume", volume));
+      volumes.forEach(volume -> Names.requireValid("volume", volume));
       volumes = List.copyOf(volumes);
       automatic = Objects.requireNonNullElse(automatic, false);
     }
@@ -37,7 +37,7 @@ public interface NewCopiesWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.FOR_EACH_VOLUME;
     }
 

@@ -1,12 +1,12 @@
 package io.backstay.workflow.placement;
 
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.ChildRuns;
+import io.backstay.workflow.core.ChildRunBatch;
 import io.backstay.workflow.core.RunSteps;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Starts one {@link NewCopyWorkflow} per volume: see {@link ChildRuns}. */
+/** Starts one {@link NewCopyWorkflow} per volume: see {@link ChildRunBatch}. */
 public final class NewCopiesWorkflowImpl implements NewCopiesWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.FOR_EACH_VOLUME);
 
@@ -16,13 +16,13 @@ public final class NewCopiesWorkflowImpl implements NewCopiesWorkflow {
     NewCopiesPlan plan =
         steps.plan(PlacementPlanActivities.class, planner -> planner.planNewCopies(input));
     var runs =
-        new ChildRuns<>(
-            steps.notes(), NewCopyWorkflow.Result.class, NewCopyWorkflow.Result::copied);
+        new ChildRunBatch<>(
+            steps.progressLog(), NewCopyWorkflow.Result.class, NewCopyWorkflow.Result::copied);
     runs.run(plan.copies());
     Map<String, String> waiting = new TreeMap<>(plan.waiting());
     for (NewCopyWorkflow.Result one : runs.results().values())
       if (one.waiting() != null) waiting.put(one.volume(), one.waiting());
-    steps.notes().over();
-    return new Result(runs.done(), waiting, runs.failed());
+    steps.progressLog().finish();
+    return new Result(runs.completedVolumes(), waiting, runs.failures());
   }
 }

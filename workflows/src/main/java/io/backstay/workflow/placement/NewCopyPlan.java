@@ -2,9 +2,9 @@ package io.backstay.workflow.placement;
 
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +23,7 @@ import java.util.function.Function;
  */
 public record NewCopyPlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     String server,
     Step step,
     boolean isStorageUp,
@@ -45,24 +45,26 @@ public record NewCopyPlan(
    */
   public static NewCopyPlan of(
       Head head,
-      NewCopyChoice.Facts facts,
-      ProtectionRecord record,
+      NewCopyPolicy.GroupState groupState,
+      VolumeRecord record,
       String to,
-      NewCopyChoice.Need need,
+      NewCopyPolicy.Decision decision,
       List<OperationReport> atStorage) {
     Step step =
-        need instanceof NewCopyChoice.Copy copy
+        decision instanceof NewCopyPolicy.MakeCopy copy
             ? copy.continuous() ? Step.SYNCHRONIZE : Step.REPLICATE
             : Step.NOTHING;
     Optional<String> waiting =
-        need instanceof NewCopyChoice.Wait wait ? Optional.of(wait.why()) : Optional.empty();
+        decision instanceof NewCopyPolicy.Deferred deferred
+            ? Optional.of(deferred.message())
+            : Optional.empty();
     return new NewCopyPlan(
         head,
         record,
         to,
         step,
-        record.retired().isEmpty() && facts.up().contains(record.storage()),
-        stalledBackup(facts, record, atStorage).filter(_ -> step != Step.NOTHING),
+        record.retired().isEmpty() && groupState.up().contains(record.storage()),
+        stalledBackup(groupState, record, atStorage).filter(_ -> step != Step.NOTHING),
         waiting);
   }
 
@@ -72,33 +74,33 @@ public record NewCopyPlan(
    * lost archive, gives way: any other server may just be restarting.
    */
   private static Optional<String> stalledBackup(
-      NewCopyChoice.Facts facts, ProtectionRecord record, List<OperationReport> atStorage) {
-    if (facts.copies().containsKey(record.primary()) && !isStorageLost(facts, record))
+      NewCopyPolicy.GroupState groupState, VolumeRecord record, List<OperationReport> atStorage) {
+    if (groupState.copies().containsKey(record.primary()) && !isStorageLost(groupState, record))
       return Optional.empty();
-    return facts.view().reservations().stream()
+    return groupState.view().reservations().stream()
         .filter(held -> held.volume().equals(record.volume()) && BACKUPS.contains(held.operation()))
         // A logged volume may be receiving a backup on another archive.
         .filter(held ->
             atStorage.stream()
                 .noneMatch(one ->
-                    one.kind() == held.operation() && one.running() && one.waiting().isEmpty()))
+                    one.kind() == held.operation() && one.isRunning() && one.waiting().isEmpty()))
         .map(Reservation::workflowId)
         .findFirst();
   }
 
-  private static boolean isStorageLost(NewCopyChoice.Facts facts, ProtectionRecord record) {
+  private static boolean isStorageLost(NewCopyPolicy.GroupState groupState, VolumeRecord record) {
     Function<String, Optional<String>> host =
-        server -> facts.view().server(server).map(ServerRecord::node);
-    return !facts.up().contains(record.storage())
-        && record.copies().stream()
-            .filter(one -> !facts.copies().containsKey(one))
+        server -> groupState.view().server(server).map(ServerRecord::host);
+    return !groupState.up().contains(record.storage())
+        && record.allArchives().stream()
+            .filter(one -> !groupState.copies().containsKey(one))
             .map(host)
             .anyMatch(host.apply(record.storage())::equals);
   }
 
   /** Whether the archive must be added to the volume's record first. */
   public boolean changesRecord() {
-    return step != Step.NOTHING && !record.copies().contains(server);
+    return step != Step.NOTHING && !record.allArchives().contains(server);
   }
 
   @Override
@@ -107,7 +109,7 @@ public record NewCopyPlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return step == Step.NOTHING
         ? waiting.orElse(volume() + " has all its copies")
         : "copy %s to %s".formatted(volume(), server);

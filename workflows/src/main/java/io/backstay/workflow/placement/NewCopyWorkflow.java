@@ -24,16 +24,16 @@ public interface NewCopyWorkflow {
   record Input(String volume, String from, String to, Boolean automatic)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (from == null || to == null)
         throw new IllegalArgumentException("'from' or 'to' is missing: specify both archives");
-      Names.require("server", from);
-      Names.require("server", to);
+      Names.requireValid("server", from);
+      Names.requireValid("server", to);
       automatic = Objects.requireNonNullElse(automatic, false);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.REPLICATE;
     }
 

@@ -1,8 +1,8 @@
 package io.backstay.workflow.placement;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
-import io.backstay.workflow.core.RoundActivities;
+import io.backstay.model.SignedContent;
+import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.placement.NewCopyPlan.Step;
 import io.backstay.workflow.replication.ReplicateWorkflow;
@@ -20,7 +20,8 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
     NewCopyPlan plan = plan(input);
     plan.stalledBackup().ifPresent(this::terminate);
     if (plan.changesRecord())
-      plan = steps.reserved(OperationKind.SET_VOLUME, epoch -> recorded(input, epoch));
+      plan =
+          steps.withReservation(OperationKind.SET_VOLUME, epoch -> recordSubstitute(input, epoch));
     switch (plan.step()) {
       case SYNCHRONIZE ->
           new SynchronizationSteps(
@@ -35,7 +36,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
               .run("replicate");
       case NOTHING -> {}
     }
-    steps.notes().over();
+    steps.progressLog().finish();
     return new Result(
         input.volume(), input.to(), plan.step() != Step.NOTHING, plan.waiting().orElse(null));
   }
@@ -50,16 +51,17 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
   private void terminate(String backup) {
     String reason =
         "it was waiting for an unreachable server, and kept the volume from getting a new copy";
-    steps.call(RoundActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
-    steps.notes().did("terminated %s: %s".formatted(backup, reason));
+    steps.call(
+        RunControlActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+    steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
   }
 
   /** Replans after reserving, in case the record has changed. */
-  private NewCopyPlan recorded(Input input, long epoch) {
+  private NewCopyPlan recordSubstitute(Input input, long epoch) {
     NewCopyPlan plan = plan(input);
     if (!plan.changesRecord()) return plan;
-    Signed signed = steps.writeRecord(epoch, plan.record().withSubstitute(input.to()));
-    if (plan.isStorageUp()) steps.tell(plan.record().storage(), epoch, signed);
+    SignedContent signed = steps.writeRecord(epoch, plan.record().withSubstitute(input.to()));
+    if (plan.isStorageUp()) steps.sendRecord(plan.record().storage(), epoch, signed);
     return plan;
   }
 }

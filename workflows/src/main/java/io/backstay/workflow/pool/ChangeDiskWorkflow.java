@@ -25,16 +25,16 @@ public interface ChangeDiskWorkflow {
    * @param healthy whether to give up a disk although it works; null for false
    */
   record Input(
-      String archive, PoolWork.Change change, String path, Boolean acceptLoss, Boolean healthy)
+      String archive, PoolWork.DiskAction change, String path, Boolean acceptLoss, Boolean healthy)
       implements RunInput<Result> {
     public Input {
-      Names.require("server", archive);
+      Names.requireValid("server", archive);
       if (change == null)
         throw new IllegalArgumentException("'change' is missing: specify add, fail or drain");
-      path = PoolNames.disk(path);
+      path = PoolNames.normalizeDisk(path);
       acceptLoss = Objects.requireNonNullElse(acceptLoss, false);
       healthy = Objects.requireNonNullElse(healthy, false);
-      if ((acceptLoss || healthy) && change != PoolWork.Change.FAIL)
+      if ((acceptLoss || healthy) && change != PoolWork.DiskAction.FAIL)
         throw new IllegalArgumentException(
             "'acceptLoss' and 'healthy' apply only to giving up a disk");
     }
@@ -49,7 +49,7 @@ public interface ChangeDiskWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.POOL;
     }
 
@@ -60,14 +60,14 @@ public interface ChangeDiskWorkflow {
 
     @Override
     public String workflowId() {
-      return "disk-%s/%s%s".formatted(change.word(), archive, path);
+      return "disk-%s/%s%s".formatted(change.externalName(), archive, path);
     }
 
     @Override
     public String summary() {
       return "%s the disk %s of %s%s"
           .formatted(
-              change == PoolWork.Change.FAIL ? "give up" : change.word(),
+              change == PoolWork.DiskAction.FAIL ? "give up" : change.externalName(),
               path,
               archive,
               acceptLoss ? ", even if files are lost" : "");
@@ -77,10 +77,11 @@ public interface ChangeDiskWorkflow {
   /**
    * @param pool the state of the pool afterwards
    */
-  record Result(String archive, PoolWork.Change change, String path, WorkResult.DiskChanged pool) {
+  record Result(
+      String archive, PoolWork.DiskAction change, String path, WorkResult.DiskChanged pool) {
     /** Whether a disk that was to be drained still holds shards. */
     public boolean isPartial() {
-      return change == PoolWork.Change.DRAIN && pool.listed();
+      return change == PoolWork.DiskAction.DRAIN && pool.listed();
     }
   }
 

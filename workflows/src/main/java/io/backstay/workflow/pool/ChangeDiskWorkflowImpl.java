@@ -13,10 +13,12 @@ public final class ChangeDiskWorkflowImpl implements ChangeDiskWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     steps.awaitGrant();
-    var order = steps.order(input.archive(), PoolWork.STEP, 0, input.work());
-    String doing = "rebuilding shards on " + input.archive();
-    var pool = steps.once(() -> steps.carryOut(order, doing, WorkResult.DiskChanged.class));
-    steps.notes().over();
+    var request = steps.newRequest(input.archive(), PoolWork.STEP, 0, input.work());
+    String description = "rebuilding shards on " + input.archive();
+    var pool =
+        steps.withSingleUseGrant(
+            () -> steps.execute(request, description, WorkResult.DiskChanged.class));
+    steps.progressLog().finish();
     return new Result(input.archive(), input.change(), input.path(), pool);
   }
 }

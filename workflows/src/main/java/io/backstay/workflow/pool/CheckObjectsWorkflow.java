@@ -20,8 +20,8 @@ public interface CheckObjectsWorkflow {
    */
   record Input(String archive, String object, Boolean repair) implements RunInput<Result> {
     public Input {
-      Names.require("server", archive);
-      object = PoolNames.object(object);
+      Names.requireValid("server", archive);
+      object = PoolNames.normalizeObject(object);
       repair = Objects.requireNonNullElse(repair, false);
     }
 
@@ -31,7 +31,7 @@ public interface CheckObjectsWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.POOL;
     }
 

@@ -13,10 +13,11 @@ public final class CheckObjectsWorkflowImpl implements CheckObjectsWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     var work = new PoolWork.CheckObjects(input.object(), input.repair());
-    var order = steps.order(input.archive(), PoolWork.STEP, 0, work);
-    String doing = "reading the shards of %s on %s".formatted(input.object(), input.archive());
-    var found = steps.carryOut(order, doing, WorkResult.ObjectsChecked.class);
-    steps.notes().over();
+    var request = steps.newRequest(input.archive(), PoolWork.STEP, 0, work);
+    String description =
+        "reading the shards of %s on %s".formatted(input.object(), input.archive());
+    var found = steps.execute(request, description, WorkResult.ObjectsChecked.class);
+    steps.progressLog().finish();
     return new Result(input.archive(), input.object(), input.repair(), found);
   }
 }

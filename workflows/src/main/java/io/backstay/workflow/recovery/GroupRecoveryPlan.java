@@ -15,11 +15,11 @@ import java.util.List;
  * @param remaining describes all findings, except those that a disk repair is solving
  */
 public record GroupRecoveryPlan(
-    Affected unreachable,
-    Affected stalled,
+    AffectedSet unreachable,
+    AffectedSet stalled,
     List<DiskRepair> disks,
     List<String> fetchSources,
-    Affected volumes,
+    AffectedSet volumes,
     List<String> remaining) {
 
   /**
@@ -28,9 +28,9 @@ public record GroupRecoveryPlan(
    * @param names sorted
    * @param example the finding for the first name; empty if there are no names
    */
-  public record Affected(List<String> names, String example) {
+  public record AffectedSet(List<String> names, String example) {
     String reason() {
-      return "of %s (%s)".formatted(Names.some(names), example);
+      return "of %s (%s)".formatted(Names.summarize(names), example);
     }
   }
 

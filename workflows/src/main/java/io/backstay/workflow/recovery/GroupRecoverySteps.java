@@ -1,16 +1,16 @@
 package io.backstay.workflow.recovery;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
-import io.backstay.model.RefusalCode;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
-import io.backstay.workflow.core.ChildRun;
-import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.ChildRunner;
+import io.backstay.workflow.core.DetachedRunStarter;
 import io.backstay.workflow.core.PollTimer;
-import io.backstay.workflow.core.RoundActivities;
+import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
-import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.temporal.activity.ActivityOptions;
 import io.temporal.api.enums.v1.TimeoutType;
@@ -61,14 +61,14 @@ final class GroupRecoverySteps {
     return plan;
   }
 
-  Duration patience() {
-    return RecoverWorkflow.Input.waitAtMost(input.patience());
+  Duration maxWait() {
+    return RecoverWorkflow.Input.maxWaitDuration(input.maxWait());
   }
 
   /** Empty if the run was not started by a command, or if that command has died. */
-  Optional<Repairs> restartServers() {
-    String doing = "restarting the servers";
-    steps.notes().at(doing);
+  Optional<RepairResult> restartServers() {
+    String description = "restarting the servers";
+    steps.progressLog().beginStep(description);
     var options =
         ActivityOptions.newBuilder()
             .setTaskQueue(OperatorActivities.taskQueue(Workflow.getInfo().getWorkflowId()))
@@ -76,10 +76,10 @@ final class GroupRecoverySteps {
             .setHeartbeatTimeout(OPERATOR_TIMEOUT)
             .setStartToCloseTimeout(Duration.ofDays(1))
             .setRetryOptions(RetryOptions.newBuilder().setMaximumAttempts(1).build())
-            .setSummary(doing)
+            .setSummary(description)
             .build();
     try {
-      Optional<Repairs> repairs =
+      Optional<RepairResult> repairs =
           Optional.ofNullable(
               Workflow.newActivityStub(OperatorActivities.class, options).repairServers());
       repairs.ifPresent(done -> {
@@ -89,11 +89,12 @@ final class GroupRecoverySteps {
       return repairs;
     } catch (ActivityFailure e) {
       if (CancellationScope.current().isCancelRequested())
-        throw new CanceledFailure("cancelled while " + doing);
+        throw new CanceledFailure("cancelled while " + description);
       boolean wasUnclaimed =
           e.getCause() instanceof TimeoutFailure timeout
               && timeout.getTimeoutType() == TimeoutType.TIMEOUT_TYPE_SCHEDULE_TO_START;
-      if (wasUnclaimed) steps.notes().did("no command is attached, so no server was restarted");
+      if (wasUnclaimed)
+        steps.progressLog().recordCompleted("no command is attached, so no server was restarted");
       else
         warnings.add(
             "the command was interrupted, so any servers that it restarted are not listed");
@@ -103,7 +104,7 @@ final class GroupRecoverySteps {
 
   void diagnose() {
     plan =
-        steps.callSlowly(
+        steps.callWithLongTimeout(
             GroupRecoveryActivities.class,
             "diagnose the group",
             group -> group.diagnoseGroup(input));
@@ -122,26 +123,29 @@ final class GroupRecoverySteps {
 
   void resumeTransfers() {
     List<String> volumes = plan.stalled().names();
-    String doing = "retry the transfers of " + Names.some(volumes);
-    steps.notes().at(doing);
+    String description = "retry the transfers of " + Names.summarize(volumes);
+    steps.progressLog().beginStep(description);
     List<String> resumed =
-        steps.call(GroupRecoveryActivities.class, doing, group -> group.resumeTransfers(volumes));
-    if (!resumed.isEmpty()) record("retry the transfers of " + Names.some(resumed));
+        steps.call(
+            GroupRecoveryActivities.class, description, group -> group.resumeTransfers(volumes));
+    if (!resumed.isEmpty()) record("retry the transfers of " + Names.summarize(resumed));
     List<String> others =
         volumes.stream().filter(Predicate.not(Set.copyOf(resumed)::contains)).toList();
     if (!others.isEmpty())
       warnings.add(
-          "not every server accepted the request to retry the transfers of " + Names.some(others));
+          "not every server accepted the request to retry the transfers of "
+              + Names.summarize(others));
   }
 
   void rebuildPool(String archive) {
-    String doing = "rebuild the pool of %s at full speed".formatted(archive);
-    steps.notes().at(doing);
-    if (steps.call(GroupRecoveryActivities.class, doing, group -> group.rebuildPool(archive))) {
-      record(doing + "; to follow it: backstay repair status");
+    String description = "rebuild the pool of %s at full speed".formatted(archive);
+    steps.progressLog().beginStep(description);
+    if (steps.call(
+        GroupRecoveryActivities.class, description, group -> group.rebuildPool(archive))) {
+      record(description + "; to follow it: backstay repair status");
     } else {
       // The pool rebuilds by itself too, and the volumes must not wait for it.
-      warnings.add("could not %s; see: backstay repair status".formatted(doing));
+      warnings.add("could not %s; see: backstay repair status".formatted(description));
     }
   }
 
@@ -150,30 +154,32 @@ final class GroupRecoverySteps {
    */
   void startInBackground(RunInput<?> run) {
     if (!backgroundRuns.add(run.workflowId())) return;
-    LaterRun.begin(run);
+    DetachedRunStarter.start(run);
     record(run.summary());
   }
 
   void checkBuckets() {
     if (plan.fetchSources().isEmpty()) return;
-    String doing = "looking for the newest restore points";
-    steps.notes().at(doing);
-    steps.awaitCompletion(
-        GroupRecoveryActivities.class, doing, group -> group.checkBuckets(plan.fetchSources()));
+    String description = "looking for the newest restore points";
+    steps.progressLog().beginStep(description);
+    steps.runWithHeartbeats(
+        GroupRecoveryActivities.class,
+        description,
+        group -> group.checkBuckets(plan.fetchSources()));
   }
 
   /** Returns false if it only waited for another run that was recovering the same volumes. */
   boolean recover(List<String> volumes) {
     RunInput<?> child =
         volumes.size() == 1
-            ? new RecoverWorkflow.Input(volumes.getFirst(), input.patience())
+            ? new RecoverWorkflow.Input(volumes.getFirst(), input.maxWait())
             : batch(volumes);
     Object result;
     try {
-      result = ChildRun.run(steps.notes(), child.workflowId(), child, child.resultType());
+      result = ChildRunner.run(steps.progressLog(), child.workflowId(), child, child.resultType());
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)
-          || RefusalFailure.holder(e).isPresent()) throw e;
+      if (!ApplicationFailures.hasCode(e, ErrorCode.ALREADY_RUNNING)
+          || ApplicationFailures.holder(e).isPresent()) throw e;
       awaitEnd(child.workflowId());
       return false;
     }
@@ -183,7 +189,7 @@ final class GroupRecoverySteps {
       warnings.addAll(volume.left());
       single = Optional.of(volume);
     } else if (result instanceof ForEachVolumeWorkflow.Result batch) {
-      record("recover " + Names.some(volumes));
+      record("recover " + Names.summarize(volumes));
       lost.addAll(batch.lost());
       warnings.addAll(batch.warnings());
     }
@@ -195,7 +201,7 @@ final class GroupRecoverySteps {
     return new ForEachVolumeWorkflow.Input(
         names.length() > NAMES_CHARACTERS_MAX ? "*" : names,
         RecoverWorkflow.TYPE,
-        input.patience() == null ? Map.of() : Map.of("patience", input.patience()));
+        input.maxWait() == null ? Map.of() : Map.of("maxWait", input.maxWait()));
   }
 
   /** Waits for the background runs. One that has failed is listed in the result. */
@@ -220,12 +226,13 @@ final class GroupRecoverySteps {
 
   private String awaitEnd(String workflowId) {
     String waiting = "waiting for " + workflowId;
-    steps.notes().at(waiting, workflowId);
-    return steps.await(RoundActivities.class, waiting, runs -> runs.awaitRun(workflowId));
+    steps.progressLog().beginStep(waiting, workflowId);
+    return steps.callWithHeartbeats(
+        RunControlActivities.class, waiting, runs -> runs.awaitRun(workflowId));
   }
 
   private void record(String step) {
     completed.add(step);
-    steps.notes().did(step);
+    steps.progressLog().recordCompleted(step);
   }
 }

@@ -1,32 +1,35 @@
 package io.backstay.workflow.recovery;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.policy.GroupServers;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 
 /** The archive with damaged data, and the archive with an intact copy (rule P19). */
 public record HealPlan(Head head, String volume, String archive, String from) implements Plan {
   /**
    * @param from null for any other archive of the volume
-   * @throws RefusedException if there is no other archive
+   * @throws BackstayException if there is no other archive
    */
   public static HealPlan choose(
-      Head head, CatalogView view, ProtectionRecord record, String archive, String from)
-      throws RefusedException {
+      Head head, CatalogView view, VolumeRecord record, String archive, String from)
+      throws BackstayException {
     if (from != null)
       return new HealPlan(
-          head, record.volume(), archive, new GroupServers(view).named(from, Role.ARCHIVE).name());
+          head,
+          record.volume(),
+          archive,
+          new ServerResolver(view).byName(from, Role.ARCHIVE).name());
     String other =
-        record.copiesBut(archive).stream()
+        record.allArchivesExcept(archive).stream()
             .findFirst()
             .orElseThrow(() ->
-                new RefusedException(
-                    Refusal.of(RefusalCode.WRONG_STATE, "no other archive has the volume")
+                new BackstayException(
+                    ErrorInfo.of(ErrorCode.WRONG_STATE, "no other archive has the volume")
                         .attempted("heal %s at %s".formatted(record.volume(), archive))
                         .next(
                             "run 'backstay backup hash %s' to create new, intact points; points that depend on the damaged data will remain damaged"
@@ -40,7 +43,7 @@ public record HealPlan(Head head, String volume, String archive, String from) im
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "replace the damaged data of %s on %s with data from %s"
         .formatted(volume, archive, from);
   }

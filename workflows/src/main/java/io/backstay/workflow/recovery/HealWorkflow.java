@@ -20,13 +20,13 @@ public interface HealWorkflow {
    */
   record Input(String volume, String archive, String from) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
-      if (from != null) Names.require("server", from);
+      Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
+      if (from != null) Names.requireValid("server", from);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.HEAL;
     }
 

@@ -1,13 +1,13 @@
 package io.backstay.workflow.recovery;
 
-import io.backstay.model.Heal;
+import io.backstay.model.HealRequest;
 import io.backstay.model.OperationKind;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Tells the archive to find and replace its damaged data. */
 public final class HealWorkflowImpl implements HealWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.HEAL);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.HEAL);
 
   @Override
   public Result run(Input input) {
@@ -15,7 +15,7 @@ public final class HealWorkflowImpl implements HealWorkflow {
         input,
         RecoveryActivities.class,
         planner -> planner.planHeal(input),
-        plan -> new Heal(plan.from()),
+        plan -> new HealRequest(plan.from()),
         WorkResult.Healed.class,
         (plan, done) ->
             new Result(

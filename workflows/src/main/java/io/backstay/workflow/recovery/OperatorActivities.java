@@ -15,13 +15,13 @@ public interface OperatorActivities {
    * @param hasReplacedProxy whether a proxy was started without its files
    * @param diskRuns workflow ids of the runs that were started to add disks
    */
-  record Repairs(List<String> commands, boolean hasReplacedProxy, List<String> diskRuns) {}
+  record RepairResult(List<String> commands, boolean hasReplacedProxy, List<String> diskRuns) {}
 
   /**
    * Restarts and replaces servers. There are no parameters: the command acts only on its own
    * diagnosis, and on what its user has confirmed.
    */
-  Repairs repairServers();
+  RepairResult repairServers();
 
   static String taskQueue(String workflowId) {
     return "operator/" + workflowId;

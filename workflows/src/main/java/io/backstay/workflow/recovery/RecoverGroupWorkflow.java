@@ -3,8 +3,8 @@ package io.backstay.workflow.recovery;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.DurationParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.Span;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.List;
@@ -18,35 +18,35 @@ public interface RecoverGroupWorkflow {
 
   /**
    * @param volume limits the recovery to the servers and this volume; null or "*" for all volumes
-   * @param patience as in {@link RecoverWorkflow.Input}
+   * @param maxWait as in {@link RecoverWorkflow.Input}
    */
-  record Input(String volume, String patience) implements RunInput<Result> {
+  record Input(String volume, String maxWait) implements RunInput<Result> {
     private static final String ALL = "*";
 
     public Input {
       if (volume == null) volume = ALL;
-      if (!volume.equals(ALL)) Names.require("volume", volume);
-      if (patience != null) Span.parse(patience);
+      if (!volume.equals(ALL)) Names.requireValid("volume", volume);
+      if (maxWait != null) DurationParser.parse(maxWait);
     }
 
     /** The one volume to recover; empty for all. */
-    public Optional<String> only() {
+    public Optional<String> singleVolume() {
       return Optional.of(volume).filter(name -> !name.equals(ALL));
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RECOVER;
     }
 
     @Override
     public String workflowId() {
-      return "recover-group" + only().map(name -> "/" + name).orElse("");
+      return "recover-group" + singleVolume().map(name -> "/" + name).orElse("");
     }
 
     @Override
     public String summary() {
-      return "recover " + only().map(name -> "the servers and " + name).orElse("the group");
+      return "recover " + singleVolume().map(name -> "the servers and " + name).orElse("the group");
     }
   }
 

@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.recovery.GroupRecoveryPlan.DiskRepair;
-import io.backstay.workflow.recovery.OperatorActivities.Repairs;
+import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import java.time.Duration;
 import java.util.HashSet;
@@ -34,9 +34,9 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   @Override
   public Result run(Input input) {
     group = new GroupRecoverySteps(steps, steps.begin(input));
-    Optional<Repairs> repairs = group.restartServers();
+    Optional<RepairResult> repairs = group.restartServers();
     group.diagnose();
-    if (repairs.filter(Repairs::hasReplacedProxy).isPresent()) proxyDataLost();
+    if (repairs.filter(RepairResult::hasReplacedProxy).isPresent()) proxyDataLost();
     boolean mayAwaitServers = repairs.isEmpty();
     while (true) {
       GroupRecoveryPlan plan = group.plan();
@@ -50,7 +50,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
       else break;
     }
     Result result = group.finish(List.copyOf(recovered));
-    steps.notes().over();
+    steps.progressLog().finish();
     return result;
   }
 
@@ -62,17 +62,19 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    */
   private boolean serverDown(GroupRecoveryPlan plan) {
     List<String> down = plan.unreachable().names();
-    steps.notes().procedure(Procedure.SERVER_DOWN.title(), plan.unreachable().reason());
+    steps.progressLog().procedure(ProcedureKind.SERVER_DOWN.title(), plan.unreachable().reason());
     steps
-        .notes()
-        .at("waiting for %s: run 'backstay recover run' on its host".formatted(Names.some(down)));
+        .progressLog()
+        .beginStep(
+            "waiting for %s: run 'backstay recover run' on its host"
+                .formatted(Names.summarize(down)));
     return group.diagnoseUntil(
-        now -> !now.unreachable().names().containsAll(down), group.patience());
+        now -> !now.unreachable().names().containsAll(down), group.maxWait());
   }
 
   /** The same sections, after the restart: transfers that have failed are retried at once. */
   private void serverRestarted(GroupRecoveryPlan plan) {
-    steps.notes().procedure(Procedure.SERVER_DOWN.title(), plan.stalled().reason());
+    steps.progressLog().procedure(ProcedureKind.SERVER_DOWN.title(), plan.stalled().reason());
     resumed.addAll(plan.stalled().names());
     group.resumeTransfers();
     group.diagnoseUntil(now -> now.stalled().names().isEmpty(), TRANSFER_WAIT);
@@ -83,8 +85,8 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * own recoveries then close the gaps.
    */
   private void proxyDataLost() {
-    steps.notes().procedure(Procedure.PROXY_DATA_LOST.title(), "a proxy was replaced");
-    steps.notes().at("waiting to see which changes are missing");
+    steps.progressLog().procedure(ProcedureKind.PROXY_DATA_LOST.title(), "a proxy was replaced");
+    steps.progressLog().beginStep("waiting to see which changes are missing");
     group.diagnoseUntil(now -> !now.volumes().names().isEmpty(), TRANSFER_WAIT);
   }
 
@@ -93,7 +95,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * the new disk. This can take hours, so it continues beside the other procedures.
    */
   private void failedDisk(DiskRepair repair) {
-    steps.notes().procedure(Procedure.FAILED_DISK.title(), repair.reason());
+    steps.progressLog().procedure(ProcedureKind.FAILED_DISK.title(), repair.reason());
     repair.newDisks().forEach(group::startInBackground);
     if (repair.isRebuilding()) group.rebuildPool(repair.archive());
     repair.heals().forEach(group::startInBackground);
@@ -102,7 +104,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   private void recoverVolumes(GroupRecoveryPlan plan) {
     List<String> volumes =
         plan.volumes().names().stream().filter(name -> !recovered.contains(name)).toList();
-    steps.notes().procedure("recover each volume", plan.volumes().reason());
+    steps.progressLog().procedure("recover each volume", plan.volumes().reason());
     group.checkBuckets();
     if (group.recover(volumes)) recovered.addAll(volumes);
     group.diagnose();

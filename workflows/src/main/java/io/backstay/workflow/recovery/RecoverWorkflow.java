@@ -3,8 +3,8 @@ package io.backstay.workflow.recovery;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.DurationParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.Span;
 import io.backstay.workflow.core.StrictJson;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.temporal.workflow.QueryMethod;
@@ -25,27 +25,27 @@ public interface RecoverWorkflow {
   String TYPE = "Recover";
 
   /**
-   * @param patience maximum time to wait for a server that may have the missing data (rule P7), see
-   *     {@link Span}; null for 15 minutes
+   * @param maxWait maximum time to wait for a server that may have the missing data (rule P7), see
+   *     {@link DurationParser}; null for 15 minutes
    */
-  record Input(String volume, String patience) implements RunInput<Result> {
-    private static final Duration PATIENCE = Duration.ofMinutes(15);
+  record Input(String volume, String maxWait) implements RunInput<Result> {
+    private static final Duration MAX_WAIT_DEFAULT = Duration.ofMinutes(15);
 
     public Input {
-      Names.require("volume", volume);
-      if (patience != null) Span.parse(patience);
+      Names.requireValid("volume", volume);
+      if (maxWait != null) DurationParser.parse(maxWait);
     }
 
-    Duration waitAtMost() {
-      return waitAtMost(patience);
+    Duration maxWaitDuration() {
+      return maxWaitDuration(maxWait);
     }
 
-    static Duration waitAtMost(String patience) {
-      return patience == null ? PATIENCE : Span.parse(patience);
+    static Duration maxWaitDuration(String maxWait) {
+      return maxWait == null ? MAX_WAIT_DEFAULT : DurationParser.parse(maxWait);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RECOVER;
     }
 
@@ -58,15 +58,16 @@ public interface RecoverWorkflow {
   /**
    * A question for an operator.
    *
-   * @param id id to use in the {@link Answer}; it changes when the situation changes
+   * @param id id to use in the {@link ApprovalResponse}; it changes when the situation changes
    * @param finding description of the problem
    * @param loses data that will be lost if the operator approves
    * @param run workflow type to start if approved; empty if the operator's command is enough
    */
-  record Question(String id, String volume, String finding, String loses, String run) {
-    static Question of(RecoveryPlan plan) {
+  record ApprovalRequest(String id, String volume, String finding, String loses, String run) {
+    static ApprovalRequest of(RecoveryPlan plan) {
       String run = plan.run() == null ? "" : plan.run().workflowType();
-      return new Question(plan.key(), plan.volume(), plan.cause().description(), plan.loses(), run);
+      return new ApprovalRequest(
+          plan.key(), plan.volume(), plan.cause().description(), plan.loses(), run);
     }
   }
 
@@ -77,7 +78,7 @@ public interface RecoverWorkflow {
    * @param approved whether the loss is accepted. A step that destroys data also needs an
    *     operator's grant, which 'backstay run approve' issues (rule U3)
    */
-  record Answer(String question, Boolean approved) implements StrictJson {}
+  record ApprovalResponse(String question, Boolean approved) implements StrictJson {}
 
   /**
    * @param steps completed steps in order; empty if nothing was wrong
@@ -120,7 +121,7 @@ public interface RecoverWorkflow {
   @QueryMethod(
       name = "question",
       description = "the question that an operator must answer, or null")
-  Question question();
+  ApprovalRequest pendingRequest();
 
   /** After an approval, the servers are queried again before any data is lost. */
   @UpdateMethod(
@@ -128,8 +129,8 @@ public interface RecoverWorkflow {
       description =
           "accepts or refuses the data loss: use 'backstay run approve' or"
               + " 'backstay run reject'")
-  void answer(Answer answer);
+  void respond(ApprovalResponse response);
 
   @UpdateValidatorMethod(updateName = "answer")
-  void check(Answer answer);
+  void validateResponse(ApprovalResponse response);
 }

@@ -19,32 +19,32 @@ import io.backstay.workflow.core.RunSteps;
  */
 public final class RecoverWorkflowImpl implements RecoverWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.RECOVER);
-  private final Decision decision = new Decision();
+  private final ApprovalState approval = new ApprovalState();
 
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    RecoverySteps recovery = new RecoverySteps(steps, input, decision);
-    RecoveryProcedures procedures = new RecoveryProcedures(recovery::takeIfNeeded);
+    RecoverySteps recovery = new RecoverySteps(steps, input, approval);
+    RecoveryProcedures procedures = new RecoveryProcedures(recovery::runIfNeeded);
     recovery.diagnose();
     while (!recovery.isHealthy()) procedures.run(recovery.nextProcedure());
-    Result result = recovery.prove();
-    steps.notes().over();
+    Result result = recovery.verifyBackups();
+    steps.progressLog().finish();
     return result;
   }
 
   @Override
-  public Question question() {
-    return decision.question();
+  public ApprovalRequest pendingRequest() {
+    return approval.pendingRequest();
   }
 
   @Override
-  public void check(Answer answer) {
-    decision.check(answer);
+  public void validateResponse(ApprovalResponse response) {
+    approval.validateResponse(response);
   }
 
   @Override
-  public void answer(Answer answer) {
-    decision.answer(answer);
+  public void respond(ApprovalResponse response) {
+    approval.answer(response);
   }
 }

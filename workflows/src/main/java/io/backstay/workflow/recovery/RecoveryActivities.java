@@ -20,9 +20,9 @@ public interface RecoveryActivities {
    *
    * @return duration of the wait
    */
-  Duration awaitRecovery(RecoverWorkflow.Input input, RecoveryPlan plan, Duration atMost);
+  Duration awaitPlanChange(RecoverWorkflow.Input input, RecoveryPlan plan, Duration timeout);
 
   HealPlan planHeal(HealWorkflow.Input input);
 
-  DamagePlan examineDamage(RepairDamageWorkflow.Input input);
+  DamageRepairPlan examineDamage(RepairDamageWorkflow.Input input);
 }

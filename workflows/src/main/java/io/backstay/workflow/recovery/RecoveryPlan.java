@@ -3,9 +3,9 @@ package io.backstay.workflow.recovery;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonSubTypes.Type;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record RecoveryPlan(
     Head head,
-    ProtectionRecord record,
-    Procedure procedure,
+    VolumeRecord record,
+    ProcedureKind procedure,
     RecoveryAction action,
     Cause cause,
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.WRAPPER_OBJECT)
@@ -101,19 +101,19 @@ public record RecoveryPlan(
   }
 
   /** The refusal for a recovery that stops before the volume is protected again. */
-  public Refusal unsolved() {
+  public ErrorInfo unresolvedError() {
     String next = "backstay doctor " + volume();
     if (action == RecoveryAction.AWAIT_SERVER)
       next = "start %s ('backstay doctor' shows how), then rerun the command".formatted(server());
     if (needsApproval) next = "to be asked again: backstay recover run " + volume();
-    return Refusal.of(RefusalCode.WRONG_STATE, volume() + " could not be recovered")
+    return ErrorInfo.of(ErrorCode.WRONG_STATE, volume() + " could not be recovered")
         .attempted("recover " + volume())
         .found(cause.description())
         .next(next);
   }
 
   @Override
-  public String words() {
+  public String description() {
     String because = ", because " + cause.description();
     if (run != null) return run.summary() + because;
     return switch (action) {

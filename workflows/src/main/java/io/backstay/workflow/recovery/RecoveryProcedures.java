@@ -31,7 +31,7 @@ import java.util.function.Consumer;
  * @param ifNeeded takes a step, if the current diagnosis calls for it
  */
 public record RecoveryProcedures(Consumer<RecoveryAction> ifNeeded) {
-  public void run(Procedure procedure) {
+  public void run(ProcedureKind procedure) {
     switch (procedure) {
       case SERVER_DOWN -> serverDown();
       case LOG_OVERFLOW -> logOverflow();

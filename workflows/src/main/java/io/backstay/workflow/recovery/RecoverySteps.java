@@ -1,10 +1,10 @@
 package io.backstay.workflow.recovery;
 
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.PointActivities;
-import io.backstay.activity.RefusalFailure;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeKind;
-import io.backstay.workflow.core.ChildRun;
+import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
@@ -45,21 +45,21 @@ final class RecoverySteps {
 
   private final RunSteps steps;
   private final RecoverWorkflow.Input input;
-  private final Decision decision;
+  private final ApprovalState approval;
   private final List<Attempt> attempts = new ArrayList<>();
   private final List<String> completed = new ArrayList<>();
   private final Set<String> lost = new LinkedHashSet<>();
   private RecoveryPlan plan;
-  private Procedure procedure = Procedure.NONE;
+  private ProcedureKind procedure = ProcedureKind.NONE;
   private boolean hasTakenStep = true;
   private boolean hasHealed;
   private Duration waited = Duration.ZERO;
   private Duration inTransit = Duration.ZERO;
 
-  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input, Decision decision) {
+  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input, ApprovalState approval) {
     this.steps = steps;
     this.input = input;
-    this.decision = decision;
+    this.approval = approval;
   }
 
   void diagnose() {
@@ -73,27 +73,27 @@ final class RecoverySteps {
   }
 
   /** Shows and returns the procedure that the diagnosis calls for. Fails the run if none helps. */
-  Procedure nextProcedure() {
-    if (plan.action() == RecoveryAction.FAIL || !hasTakenStep) throw unsolved();
+  ProcedureKind nextProcedure() {
+    if (plan.action() == RecoveryAction.FAIL || !hasTakenStep) throw unresolvedFailure();
     hasTakenStep = false;
     procedure = plan.procedure();
-    if (procedure != Procedure.NONE)
-      steps.notes().procedure(procedure.title(), plan.cause().description());
+    if (procedure != ProcedureKind.NONE)
+      steps.progressLog().procedure(procedure.title(), plan.cause().description());
     return procedure;
   }
 
   /** Takes this step if the diagnosis calls for it, and then diagnoses the volume again. */
-  void takeIfNeeded(RecoveryAction action) {
+  void runIfNeeded(RecoveryAction action) {
     if (plan.action() != action) return;
     var attempt = new Attempt(action, plan.run(), plan.cause().kind(), plan.server());
     boolean didNotHelp =
         plan.run() != null
             && !plan.needsApproval()
             && Collections.frequency(attempts, attempt) >= action.attemptsMax();
-    if (didNotHelp || attempts.size() == STEPS_MAX) throw unsolved();
-    if (plan.needsApproval() ? takeWithApproval() : take()) {
+    if (didNotHelp || attempts.size() == STEPS_MAX) throw unresolvedFailure();
+    if (plan.needsApproval() ? runWithApproval() : runStep()) {
       attempts.add(attempt);
-      completed.add(plan.words());
+      completed.add(plan.description());
       if (!plan.loses().isEmpty()) lost.add(plan.loses());
     }
     hasTakenStep = true;
@@ -101,7 +101,7 @@ final class RecoverySteps {
   }
 
   /** Returns false if the step only waited, or may be needed again. */
-  private boolean take() {
+  private boolean runStep() {
     switch (plan.action()) {
       case AWAIT_SERVER -> await();
       case AWAIT_CHANGES ->
@@ -119,46 +119,49 @@ final class RecoverySteps {
    * The volume is not reserved while waiting, so other runs may use it. After an approval, it is
    * diagnosed again, and the approval is valid only if the question is still the same.
    */
-  private boolean takeWithApproval() {
-    if (plan.run() != null && decision.approves(plan.key())) {
-      decision.use();
+  private boolean runWithApproval() {
+    if (plan.run() != null && approval.isApproved(plan.key())) {
+      approval.consumeApproval();
       return runApprovedChild();
     }
-    steps.notes().at("waiting for 'backstay run approve recover/%s'".formatted(plan.volume()));
-    Optional<Boolean> isAccepted = decision.ask(RecoverWorkflow.Question.of(plan));
+    steps
+        .progressLog()
+        .beginStep("waiting for 'backstay run approve recover/%s'".formatted(plan.volume()));
+    Optional<Boolean> isAccepted =
+        approval.requestApproval(RecoverWorkflow.ApprovalRequest.of(plan));
     if (isAccepted.isEmpty()) return false;
-    if (!isAccepted.get()) throw unsolved();
+    if (!isAccepted.get()) throw unresolvedFailure();
     if (plan.run() != null) return false;
-    decision.use(); // The operator's command has already told the storage server.
+    approval.consumeApproval(); // The operator's command has already told the storage server.
     return true;
   }
 
   private void resend() {
     String sending = "resending the missing data for " + plan.volume();
-    steps.notes().at(sending);
-    steps.send(PointActivities.class, sending, points -> points.sendAgain(plan.record()));
-    steps.notes().did(sending);
+    steps.progressLog().beginStep(sending);
+    steps.callVoid(PointActivities.class, sending, points -> points.retryTransfers(plan.record()));
+    steps.progressLog().recordCompleted(sending);
     await();
   }
 
   private boolean hasWaited() {
-    return waited.compareTo(input.waitAtMost()) >= 0;
+    return waited.compareTo(input.maxWaitDuration()) >= 0;
   }
 
   private void await() {
-    if (hasWaited()) throw unsolved();
-    Duration left = input.waitAtMost().minus(waited);
+    if (hasWaited()) throw unresolvedFailure();
+    Duration left = input.maxWaitDuration().minus(waited);
     Duration next = waited.compareTo(WAIT_MIN) < 0 ? WAIT_MIN : waited;
     waited = waited.plus(awaitOtherPlan(next.compareTo(left) < 0 ? next : left));
   }
 
   /** Waits until the diagnosis calls for another step. Returns the time waited. */
-  private Duration awaitOtherPlan(Duration atMost) {
-    steps.notes().at(plan.words());
-    return steps.await(
+  private Duration awaitOtherPlan(Duration timeout) {
+    steps.progressLog().beginStep(plan.description());
+    return steps.callWithHeartbeats(
         RecoveryActivities.class,
-        plan.words(),
-        recovery -> recovery.awaitRecovery(input, plan, atMost));
+        plan.description(),
+        recovery -> recovery.awaitPlanChange(input, plan, timeout));
   }
 
   /**
@@ -168,24 +171,24 @@ final class RecoverySteps {
   private boolean runChild() {
     RunInput<?> run = plan.run();
     String id = input.workflowId() + "/" + run.workflowType();
-    steps.notes().at(run.summary(), id);
+    steps.progressLog().beginStep(run.summary(), id);
     try {
-      ChildRun.run(
+      ChildRunner.run(
           run.workflowType(), id, procedure.title() + ": " + run.summary(), run, run.resultType());
     } catch (TemporalFailure e) {
       // The archive now knows about the damage, so the next diagnosis chooses another remedy.
-      if (RefusalFailure.isOf(e, RefusalCode.CORRUPT)) {
-        steps.notes().did("found damaged data: " + plan.words());
+      if (ApplicationFailures.hasCode(e, ErrorCode.CORRUPT)) {
+        steps.progressLog().recordCompleted("found damaged data: " + plan.description());
         if (!(run instanceof RestoreSourceWorkflow.Input restore)) return true;
         heal(restore.archive(), e);
         return false;
       }
       // Another run is repairing the volume.
-      if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)) throw e;
+      if (!ApplicationFailures.hasCode(e, ErrorCode.ALREADY_RUNNING)) throw e;
       await();
       return false;
     }
-    steps.notes().did(procedure.title() + ": " + plan.words());
+    steps.progressLog().recordCompleted(procedure.title() + ": " + plan.description());
     return true;
   }
 
@@ -194,8 +197,8 @@ final class RecoverySteps {
     try {
       return runChild();
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.NOT_AUTHORISED)) throw e;
-      steps.notes().did("the approval was not valid: " + e.getOriginalMessage());
+      if (!ApplicationFailures.hasCode(e, ErrorCode.NOT_AUTHORISED)) throw e;
+      steps.progressLog().recordCompleted("the approval was not valid: " + e.getOriginalMessage());
       return false;
     }
   }
@@ -209,13 +212,14 @@ final class RecoverySteps {
     hasHealed = true;
     var heal = new HealWorkflow.Input(input.volume(), archive, null);
     try {
-      ChildRun.run(steps.notes(), input.workflowId() + "/heal", heal, HealWorkflow.Result.class);
-      steps.notes().did(heal.summary());
+      ChildRunner.run(
+          steps.progressLog(), input.workflowId() + "/heal", heal, HealWorkflow.Result.class);
+      steps.progressLog().recordCompleted(heal.summary());
     } catch (TemporalFailure e) {
       // Other points may remain damaged even though the newest one is now intact.
       boolean isPartly =
-          RefusalFailure.isOf(e, RefusalCode.CORRUPT)
-              || RefusalFailure.isOf(e, RefusalCode.PARTIAL_FAILURE);
+          ApplicationFailures.hasCode(e, ErrorCode.CORRUPT)
+              || ApplicationFailures.hasCode(e, ErrorCode.PARTIAL_FAILURE);
       if (!isPartly) throw damage;
     }
   }
@@ -224,21 +228,21 @@ final class RecoverySteps {
    * If anything was repaired, proves that backups work again (rule P13): all archives that receive
    * the log can restore a new point, and the primary archive has the same data as the source.
    */
-  RecoverWorkflow.Result prove() {
+  RecoverWorkflow.Result verifyBackups() {
     if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);
     if (plan.record().kind() == VolumeKind.LOGGED)
-      new PointSteps(steps).prove(plan.record(), plan.provenBy(), "prove");
+      new PointSteps(steps).verifyWithSnapshot(plan.record(), plan.provenBy(), "prove");
     var comparison = new VerifySourceWorkflow.Input(input.volume(), null, null);
     var proof =
-        ChildRun.run(
-            steps.notes(),
+        ChildRunner.run(
+            steps.progressLog(),
             input.workflowId() + "/proof",
             comparison,
             VerifySourceWorkflow.Result.class);
     return RecoverWorkflow.Result.of(plan, completed, List.copyOf(lost), proof);
   }
 
-  private ApplicationFailure unsolved() {
-    return RefusalFailure.of(plan.unsolved());
+  private ApplicationFailure unresolvedFailure() {
+    return ApplicationFailures.of(plan.unresolvedError());
   }
 }

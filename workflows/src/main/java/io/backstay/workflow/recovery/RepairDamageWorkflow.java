@@ -25,14 +25,14 @@ public interface RepairDamageWorkflow {
    */
   record Input(String volume, String archive, Instant found) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      Names.requireValid("server", archive);
       if (found == null)
         throw new IllegalArgumentException("'found' is missing: specify when the damage was found");
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RECOVER;
     }
 

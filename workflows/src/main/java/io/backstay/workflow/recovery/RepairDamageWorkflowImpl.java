@@ -1,12 +1,12 @@
 package io.backstay.workflow.recovery;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.workflow.backup.HashBackupWorkflow;
-import io.backstay.workflow.core.ChildRun;
-import io.backstay.workflow.core.ChildRuns;
+import io.backstay.workflow.core.ChildRunBatch;
+import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.PollTimer;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
@@ -26,24 +26,26 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.RECOVER);
   private final List<String> tried = new ArrayList<>();
   private Input input;
-  private DamagePlan damage;
+  private DamageRepairPlan damage;
 
   @Override
   public Result run(Input given) {
     input = steps.begin(given);
     steps
-        .notes()
+        .progressLog()
         .procedure(
-            Procedure.DAMAGED_DATA.title(),
+            ProcedureKind.DAMAGED_DATA.title(),
             "a scrub found damage on %s at %s".formatted(input.archive(), input.found()));
     for (int day = 1; ; day++) {
       repair();
       if (!damage.isDamaged()) break;
-      if (day == DAYS_MAX) throw RefusalFailure.of(stillDamaged());
-      steps.notes().at("waiting for a day before attempt %d of %d".formatted(day + 1, DAYS_MAX));
+      if (day == DAYS_MAX) throw ApplicationFailures.of(stillDamagedError());
+      steps
+          .progressLog()
+          .beginStep("waiting for a day before attempt %d of %d".formatted(day + 1, DAYS_MAX));
       Workflow.sleep(Duration.ofDays(1));
     }
-    steps.notes().over();
+    steps.progressLog().finish();
     return new Result(input.volume(), input.archive(), tried);
   }
 
@@ -58,11 +60,13 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
 
   /** Waits until the copy is idle. */
   private void examine() {
-    steps.notes().at("waiting until the copy on %s is idle".formatted(input.archive()));
+    steps
+        .progressLog()
+        .beginStep("waiting until the copy on %s is idle".formatted(input.archive()));
     PollTimer timer = new PollTimer(Duration.ofMinutes(1));
     while (true) {
       damage =
-          steps.callSlowly(
+          steps.callWithLongTimeout(
               RecoveryActivities.class,
               "examine the damage",
               recovery -> recovery.examineDamage(input));
@@ -74,19 +78,19 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
   /** A run that fails does not end the repair, because the next one may help. */
   private void attempt(RunInput<?> run) {
     try {
-      ChildRun.run(steps.notes(), run.workflowId(), run, run.resultType());
+      ChildRunner.run(steps.progressLog(), run.workflowId(), run, run.resultType());
       tried.add(run.summary());
     } catch (TemporalFailure e) {
       if (CancellationScope.current().isCancelRequested()) throw e;
-      tried.add("%s failed: %s".formatted(run.summary(), ChildRuns.reason(e)));
+      tried.add("%s failed: %s".formatted(run.summary(), ChildRunBatch.failureReason(e)));
     }
-    steps.notes().did(tried.getLast());
+    steps.progressLog().recordCompleted(tried.getLast());
     examine();
   }
 
-  private Refusal stillDamaged() {
-    return Refusal.of(
-            RefusalCode.CORRUPT,
+  private ErrorInfo stillDamagedError() {
+    return ErrorInfo.of(
+            ErrorCode.CORRUPT,
             "%s is still damaged on %s after %d daily attempts"
                 .formatted(input.volume(), input.archive(), DAYS_MAX))
         .found(tried.isEmpty() ? "no intact copy was reachable" : tried.getLast())

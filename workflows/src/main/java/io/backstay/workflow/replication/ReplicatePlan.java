@@ -1,16 +1,16 @@
 package io.backstay.workflow.replication;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.BucketUse;
-import io.backstay.policy.GroupServers;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
+import io.backstay.policy.BucketDownload;
 import io.backstay.policy.Plan;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.util.List;
@@ -22,19 +22,19 @@ import java.util.Optional;
  *
  * @param record a record that names both archives
  * @param known whether both archives already have this record
- * @param there whether the destination knows the volume, perhaps with an older record
+ * @param existsAtDestination whether the destination knows the volume, perhaps with an older record
  * @param isRefill whether the record already lists the destination; null means false
  * @param isUpload whether {@code to} is a bucket; null means false
  * @param fetch present if the destination archive downloads a point from a bucket
  */
 public record ReplicatePlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     String archive,
     String to,
     long bytesPerSecondMax,
     boolean known,
-    boolean there,
+    boolean existsAtDestination,
     Boolean isRefill,
     @JsonInclude(JsonInclude.Include.NON_NULL) Boolean isUpload,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> fetch)
@@ -44,11 +44,11 @@ public record ReplicatePlan(
    *
    * @param isSourceLost whether the storage server is unreachable or no longer knows the volume
    */
-  public record Fetch(BucketUse bucket, long gid, boolean isSourceLost) {}
+  public record Fetch(BucketDownload bucket, long gid, boolean isSourceLost) {}
 
   /** The archive uploads to the bucket. The volume's record does not list buckets. */
-  public static ReplicatePlan upload(
-      Head head, ProtectionRecord record, String archive, String bucket, long bytesPerSecondMax) {
+  public static ReplicatePlan forUpload(
+      Head head, VolumeRecord record, String archive, String bucket, long bytesPerSecondMax) {
     return new ReplicatePlan(
         head,
         record,
@@ -65,19 +65,20 @@ public record ReplicatePlan(
   /**
    * The archive downloads a point. If it does not have the volume, the volume is added first.
    *
-   * @param facts what that archive knows about the volume
+   * @param info what that archive knows about the volume
    */
   public static ReplicatePlan fetch(
       Head head,
-      ProtectionRecord record,
+      VolumeRecord record,
       String archive,
       long bytesPerSecondMax,
-      Optional<Reply.VolumeFacts> facts,
+      Optional<Reply.VolumeInfo> info,
       Fetch fetch) {
-    ProtectionRecord next =
-        record.copies().contains(archive) ? record : record.withReplica(archive);
-    boolean there =
-        facts.filter(known -> known.recordVersion() >= record.born().orElse(0L)).isPresent();
+    VolumeRecord next =
+        record.allArchives().contains(archive) ? record : record.withReplica(archive);
+    boolean existsAtDestination =
+        info.filter(known -> known.recordVersion() >= record.createdVersion().orElse(0L))
+            .isPresent();
     boolean isRefill = next.equals(record);
     return new ReplicatePlan(
         head,
@@ -85,8 +86,8 @@ public record ReplicatePlan(
         archive,
         archive,
         bytesPerSecondMax,
-        there && isRefill,
-        there,
+        existsAtDestination && isRefill,
+        existsAtDestination,
         isRefill,
         null,
         Optional.of(fetch));
@@ -102,7 +103,7 @@ public record ReplicatePlan(
    * unchanged, so it works even if the storage server is lost too. A fetch from a bucket also skips
    * a lost storage server, which gets the record when the volume is restored.
    */
-  public List<String> told() {
+  public List<String> recipients() {
     return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()
         ? List.of(archive)
         : record.archiveAndStorage(archive);
@@ -110,44 +111,44 @@ public record ReplicatePlan(
 
   /**
    * @param from one of the volume's archives; empty for its primary archive
-   * @param facts the volume's facts by server name; servers that do not know the volume are omitted
-   * @throws RefusedException {@code bad-input}, {@code unknown-server}, or {@code already-exists}
+   * @param info the volume's facts by server name; servers that do not know the volume are omitted
+   * @throws BackstayException {@code bad-input}, {@code unknown-server}, or {@code already-exists}
    *     if the destination is the primary archive
    */
   public static ReplicatePlan choose(
       Head head,
       CatalogView view,
-      ProtectionRecord record,
+      VolumeRecord record,
       Optional<String> from,
       String to,
       long bytesPerSecondMax,
-      Map<String, Reply.VolumeFacts> facts)
-      throws RefusedException {
-    String source = ArchiveChoice.of(view, record, from).name();
+      Map<String, Reply.VolumeInfo> info)
+      throws BackstayException {
+    String source = ArchiveSelector.select(view, record, from).name();
     // A schedule might ask to replicate to the archive that has the only copy. Refuse that.
-    if (source.equals(to) && record.copies().size() == 1)
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.WRONG_STATE,
+    if (source.equals(to) && record.allArchives().size() == 1)
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.WRONG_STATE,
                   "%s has the only copy of %s".formatted(to, record.volume()))
               .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
               .next("specify a different archive with --to; 'backstay status' lists the archives"));
     if (source.equals(to))
-      throw new RefusedException(
-          Refusal.of(
-                  from.isPresent() ? RefusalCode.BAD_INPUT : RefusalCode.ALREADY_EXISTS,
+      throw new BackstayException(
+          ErrorInfo.of(
+                  from.isPresent() ? ErrorCode.BAD_INPUT : ErrorCode.ALREADY_EXISTS,
                   from.isPresent()
                       ? "--archive and --to specify the same archive"
                       : "%s is already the primary archive of %s".formatted(to, record.volume()))
               .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
               .next("specify a different archive with --to; 'backstay status' lists the archives"));
-    ProtectionRecord next = record.copies().contains(to) ? record : record.withReplica(to);
+    VolumeRecord next = record.allArchives().contains(to) ? record : record.withReplica(to);
     // The destination receives newer records along with the data. If the destination's record
     // predates this volume, the data there belongs to an earlier volume with the same name (rule
     // R0).
-    boolean there =
-        facts.containsKey(to) && facts.get(to).recordVersion() >= record.born().orElse(0L);
-    boolean known = there && isUnder(next, facts.get(source));
+    boolean existsAtDestination =
+        info.containsKey(to) && info.get(to).recordVersion() >= record.createdVersion().orElse(0L);
+    boolean known = existsAtDestination && hasCurrentRecord(next, info.get(source));
     return new ReplicatePlan(
         head,
         next,
@@ -155,7 +156,7 @@ public record ReplicatePlan(
         to,
         bytesPerSecondMax,
         known,
-        there,
+        existsAtDestination,
         next.equals(record),
         null,
         Optional.empty());
@@ -164,25 +165,25 @@ public record ReplicatePlan(
   /**
    * Looks up the destination archive.
    *
-   * @param seedNode host of the seed file
-   * @throws RefusedException {@code unknown-server}, or {@code bad-input} if the archive is not on
+   * @param seedHost host of the seed file
+   * @throws BackstayException {@code unknown-server}, or {@code bad-input} if the archive is not on
    *     that host
    */
-  public static ServerRecord target(CatalogView view, String name, Optional<String> seedNode)
-      throws RefusedException {
-    ServerRecord archive = new GroupServers(view).named(name, Role.ARCHIVE);
-    if (seedNode.isEmpty() || seedNode.get().equals(archive.node())) return archive;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.BAD_INPUT,
+  public static ServerRecord resolveDestination(
+      CatalogView view, String name, Optional<String> seedHost) throws BackstayException {
+    ServerRecord archive = new ServerResolver(view).byName(name, Role.ARCHIVE);
+    if (seedHost.isEmpty() || seedHost.get().equals(archive.host())) return archive;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT,
                 "the seed file must be on the same host as the receiving archive")
-            .found("%s is on host %s".formatted(name, archive.node()))
+            .found("%s is on host %s".formatted(name, archive.host()))
             .next(
-                "copy the file to that host, then use --seed %s:/path".formatted(archive.node())));
+                "copy the file to that host, then use --seed %s:/path".formatted(archive.host())));
   }
 
-  private static boolean isUnder(ProtectionRecord record, Reply.VolumeFacts facts) {
-    return facts != null && facts.recordVersion() >= record.version();
+  private static boolean hasCurrentRecord(VolumeRecord record, Reply.VolumeInfo info) {
+    return info != null && info.recordVersion() >= record.version();
   }
 
   @Override
@@ -196,16 +197,16 @@ public record ReplicatePlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     if (fetch.isPresent())
       return "fetch gid %d of %s to %s %s%s"
           .formatted(
               fetch.get().gid(),
               volume(),
               to,
-              fetch.get().bucket().words(),
-              Plan.rate(bytesPerSecondMax));
+              fetch.get().bucket().description(),
+              Plan.formatRateLimit(bytesPerSecondMax));
     return "replicate %s from %s to %s%s"
-        .formatted(volume(), archive, to, Plan.rate(bytesPerSecondMax));
+        .formatted(volume(), archive, to, Plan.formatRateLimit(bytesPerSecondMax));
   }
 }

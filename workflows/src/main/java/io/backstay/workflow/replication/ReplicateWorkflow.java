@@ -3,10 +3,10 @@ package io.backstay.workflow.replication;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.WhichPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
@@ -40,7 +40,7 @@ public interface ReplicateWorkflow {
       String from,
       String seed,
       Boolean merge,
-      WhichPoint point)
+      PointSelector point)
       implements RunInput<Result> {
     private static final String NEWEST = "newest";
 
@@ -60,36 +60,36 @@ public interface ReplicateWorkflow {
     }
 
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (to == null)
         throw new IllegalArgumentException("'to' is missing: specify the destination archive");
-      Names.require("server", to);
-      if (archive != null) Names.require("server", archive);
-      Rate.bytesPerSecond(rateLimit);
+      Names.requireValid("server", to);
+      if (archive != null) Names.requireValid("server", archive);
+      RateParser.parse(rateLimit);
       if (from != null && !from.equals(NEWEST))
         throw new IllegalArgumentException(
             "'from' must be 'newest' or omitted, not '%s'".formatted(from));
-      if (seed != null) Place.parse("seed", seed);
+      if (seed != null) HostPath.parse("seed", seed);
     }
 
-    public Optional<Place> seedPlace() {
-      return Optional.ofNullable(seed).map(given -> Place.parse("seed", given));
+    public Optional<HostPath> seedPath() {
+      return Optional.ofNullable(seed).map(given -> HostPath.parse("seed", given));
     }
 
-    public WhichPoint which() {
-      return point == null ? WhichPoint.NEWEST : point;
+    public PointSelector pointSelector() {
+      return point == null ? PointSelector.NEWEST : point;
     }
 
-    boolean merges() {
+    boolean shouldMerge() {
       return merge != null && merge;
     }
 
-    boolean newestOnly() {
+    boolean isNewestOnly() {
       return from != null;
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.REPLICATE;
     }
 
@@ -106,7 +106,7 @@ public interface ReplicateWorkflow {
   }
 
   /**
-   * @param way method used to send most of the data
+   * @param method method used to send most of the data
    * @param gid newest point that both archives have now
    * @param points number of new points at the destination
    */
@@ -114,7 +114,7 @@ public interface ReplicateWorkflow {
       String volume,
       String archive,
       String to,
-      WorkResult.Way way,
+      WorkResult.ReplicationMethod method,
       long gid,
       int points,
       long bytesSent,

@@ -14,7 +14,7 @@ public final class ReplicateWorkflowImpl implements ReplicateWorkflow {
     ReplicatePlan plan = replication.plan();
     if (!plan.known()) plan = replication.addReplica();
     Result result = replication.transfer(plan, "replicate");
-    steps.notes().over();
+    steps.progressLog().finish();
     return result;
   }
 }

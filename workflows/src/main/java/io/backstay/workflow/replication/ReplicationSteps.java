@@ -1,12 +1,12 @@
 package io.backstay.workflow.replication;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.Place;
+import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunSteps;
 
 /**
@@ -33,20 +33,20 @@ public record ReplicationSteps(RunSteps steps, ReplicateWorkflow.Input input) {
    * Reserves the volume while it adds the destination to the volume's record. Returns the new plan.
    */
   ReplicatePlan addReplica() {
-    return steps.reserved(OperationKind.SET_VOLUME, this::addReplica);
+    return steps.withReservation(OperationKind.SET_VOLUME, this::addReplica);
   }
 
   /**
    * Tells the source archive to send the points, and waits until the destination can restore them.
    */
   ReplicateWorkflow.Result transfer(ReplicatePlan plan, String step) {
-    Order order = steps.order(plan.archive(), step, 0, work(plan));
-    var done = steps.carryOut(order, plan.words(), WorkResult.Replicated.class);
+    OperationRequest request = steps.newRequest(plan.archive(), step, 0, work(plan));
+    var done = steps.execute(request, plan.description(), WorkResult.Replicated.class);
     return new ReplicateWorkflow.Result(
         plan.volume(),
         plan.source(),
         plan.to(),
-        done.way(),
+        done.method(),
         done.gid(),
         done.points(),
         done.bytesSent(),
@@ -58,23 +58,27 @@ public record ReplicationSteps(RunSteps steps, ReplicateWorkflow.Input input) {
     if (plan.fetch().isPresent())
       return new BucketWork.FetchPoint(plan.source(), plan.fetch().get().gid(), rate);
     if (Boolean.TRUE.equals(plan.isUpload()))
-      return new BucketWork.UploadPoints(plan.to(), rate, input.newestOnly());
+      return new BucketWork.UploadPoints(plan.to(), rate, input.isNewestOnly());
     return new Work.Replicate(
-        plan.to(), rate, input.newestOnly(), input.seedPlace().map(Place::path), input.merges());
+        plan.to(),
+        rate,
+        input.isNewestOnly(),
+        input.seedPath().map(HostPath::path),
+        input.shouldMerge());
   }
 
   /** Adds both archives to the record. Replans after reserving, in case the record has changed. */
   private ReplicatePlan addReplica(long epoch) {
     ReplicatePlan plan = plan();
     if (plan.known()) return plan;
-    Signed signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
     String volume = plan.volume();
-    if (!plan.there())
-      steps.carryOut(
-          steps.order(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
+    if (!plan.existsAtDestination())
+      steps.execute(
+          steps.newRequest(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
-    for (String server : plan.told()) steps.tell(server, epoch, signed);
+    for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
     return plan;
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.workflow.replication;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunSteps;
 import java.util.List;
@@ -15,7 +15,7 @@ import java.util.Objects;
  */
 public record SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input input, String from) {
   SynchronizeWorkflow.Result stop() {
-    SynchronizePlan plan = changed();
+    SynchronizePlan plan = updateRecord();
     return new SynchronizeWorkflow.Result(
         plan.volume(), plan.archive(), false, plan.record().version(), null, 0);
   }
@@ -29,8 +29,8 @@ public record SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input inp
         new ReplicateWorkflow.Input(input.volume(), input.archive(), from, input.rateLimit(), null);
     ReplicationSteps replicating = new ReplicationSteps(steps, copy);
     long before = replicating.run("replicate").bytesSent();
-    SynchronizePlan plan = changed();
-    new PointSteps(steps).prove(plan.record(), List.of(source(plan)), "snapshot");
+    SynchronizePlan plan = updateRecord();
+    new PointSteps(steps).verifyWithSnapshot(plan.record(), List.of(source(plan)), "snapshot");
     ReplicateWorkflow.Result last = replicating.run("replicate-again");
     return new SynchronizeWorkflow.Result(
         plan.volume(),
@@ -45,16 +45,16 @@ public record SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input inp
     return Objects.requireNonNullElse(from, plan.primary());
   }
 
-  private SynchronizePlan changed() {
-    return steps.reserved(
+  private SynchronizePlan updateRecord() {
+    return steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {
           SynchronizePlan plan =
               steps.plan(
                   ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
-          Signed signed = steps.writeRecord(epoch, plan.record());
+          SignedContent signed = steps.writeRecord(epoch, plan.record());
           for (String server : List.of(source(plan), plan.storage()))
-            steps.tell(
+            steps.sendRecord(
                 server,
                 "copies/" + server,
                 epoch,

@@ -1,13 +1,13 @@
 package io.backstay.workflow.replication;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.GroupServers;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 
 /**
@@ -15,37 +15,37 @@ import io.backstay.wire.CatalogView;
  *
  * @param record the record after the change
  */
-public record SynchronizePlan(Head head, ProtectionRecord record, String archive, boolean stop)
+public record SynchronizePlan(Head head, VolumeRecord record, String archive, boolean stop)
     implements Plan {
   /**
    * @param stop whether to stop sending the log
-   * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code bad-input}
+   * @throws BackstayException {@code needs-log}, {@code unknown-server} or {@code bad-input}
    */
   public static SynchronizePlan choose(
-      Head head, CatalogView view, ProtectionRecord record, String archive, boolean stop)
-      throws RefusedException {
+      Head head, CatalogView view, VolumeRecord record, String archive, boolean stop)
+      throws BackstayException {
     String attempted =
         "%s the log of %s to %s"
             .formatted(stop ? "stop sending" : "send", record.volume(), archive);
-    ArchiveChoice.requireLog(record, "change which archives receive the log of");
-    new GroupServers(view).named(archive, Role.ARCHIVE);
+    ArchiveSelector.requireLog(record, "change which archives receive the log of");
+    new ServerResolver(view).byName(archive, Role.ARCHIVE);
     if (archive.equals(record.primary()))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "%s is the primary archive".formatted(archive))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is the primary archive".formatted(archive))
               .attempted(attempted)
               .found("the log is always sent to the primary archive")
               .next(
                   "specify a different archive; see: backstay volume show %s"
                       .formatted(record.volume())));
-    if (stop && !record.copies().contains(archive))
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.BAD_INPUT,
+    if (stop && !record.allArchives().contains(archive))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.BAD_INPUT,
                   "%s is not an archive for %s".formatted(archive, record.volume()))
               .attempted(attempted)
-              .found("the volume's archives: " + String.join(", ", record.copies())));
+              .found("the volume's archives: " + String.join(", ", record.allArchives())));
     boolean isSo = (stop ? record.replicas() : record.archives()).contains(archive);
-    ProtectionRecord next =
+    VolumeRecord next =
         isSo ? record : stop ? record.withReplica(archive) : record.withArchive(archive);
     return new SynchronizePlan(head, next, archive, stop);
   }
@@ -69,7 +69,7 @@ public record SynchronizePlan(Head head, ProtectionRecord record, String archive
   }
 
   @Override
-  public String words() {
+  public String description() {
     return stop
         ? "%s receives data for %s only through replication".formatted(archive, volume())
         : "the log of %s is also sent to %s".formatted(volume(), archive);

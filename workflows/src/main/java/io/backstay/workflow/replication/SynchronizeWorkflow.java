@@ -2,7 +2,7 @@ package io.backstay.workflow.replication;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -30,19 +30,19 @@ public interface SynchronizeWorkflow {
   record Input(String volume, String archive, Boolean stop, String rateLimit)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (archive == null)
         throw new IllegalArgumentException(
             "'archive' is missing: specify the archive that should receive the log");
-      Names.require("server", archive);
+      Names.requireValid("server", archive);
       stop = Objects.requireNonNullElse(stop, false);
       if (stop && rateLimit != null)
         throw new IllegalArgumentException("'rateLimit' cannot be combined with 'stop'");
-      Rate.bytesPerSecond(rateLimit);
+      RateParser.parse(rateLimit);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SYNCHRONIZE;
     }
 

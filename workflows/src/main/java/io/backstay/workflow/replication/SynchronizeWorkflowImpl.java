@@ -14,7 +14,7 @@ public final class SynchronizeWorkflowImpl implements SynchronizeWorkflow {
     steps.plan(ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
     SynchronizationSteps change = new SynchronizationSteps(steps, input, null);
     Result result = input.stop() ? change.stop() : change.start();
-    steps.notes().over();
+    steps.progressLog().finish();
     return result;
   }
 }

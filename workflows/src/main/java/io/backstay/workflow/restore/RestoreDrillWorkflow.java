@@ -20,12 +20,12 @@ public interface RestoreDrillWorkflow {
    */
   record Input(String volume, String archive) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RESTORE;
     }
 

@@ -2,32 +2,32 @@ package io.backstay.workflow.restore;
 
 import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RestoreDrill;
+import io.backstay.model.RestoreDrillRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
-import io.backstay.workflow.core.WhichPoint;
+import io.backstay.workflow.core.PointSelector;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Tells the archive to rehearse a restore of its newest point. */
 public final class RestoreDrillWorkflowImpl implements RestoreDrillWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.RESTORE);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.RESTORE);
 
   @Override
   public Result run(Input input) {
     return operation.run(
         input,
         PointPlanActivities.class,
-        planner -> planner.planPoint(input.volume(), input.archive(), WhichPoint.NEWEST),
+        planner -> planner.planPoint(input.volume(), input.archive(), PointSelector.NEWEST),
         plan ->
             plan.bucket()
                 .<Work>map(use -> new BucketWork.DrillBucketPoint(use.name(), plan.gid()))
-                .orElseGet(() -> new RestoreDrill(plan.gid())),
+                .orElseGet(() -> new RestoreDrillRequest(plan.gid())),
         WorkResult.Drilled.class,
         (plan, done) ->
             new Result(
                 plan.volume(),
-                plan.copy(),
+                plan.copyName(),
                 done.gid(),
                 plan.pointTime(),
                 done.ageSeconds(),

@@ -1,16 +1,16 @@
 package io.backstay.workflow.restore;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.GroupServers;
 import io.backstay.policy.Plan;
 import io.backstay.policy.PointSource;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import java.time.Instant;
 import java.util.Optional;
@@ -22,7 +22,7 @@ import java.util.Optional;
  *     directly
  * @param gap present if a time was requested
  * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
- * @param away the primary archive, if it is unreachable and may have a later point
+ * @param unreachable the primary archive, if it is unreachable and may have a later point
  */
 public record RestorePlan(
     Head head,
@@ -31,33 +31,33 @@ public record RestorePlan(
     long gid,
     Instant pointTime,
     long sizeBytes,
-    String node,
-    Optional<Work.Receiver> receiver,
+    String host,
+    Optional<Work.RestoreReceiver> receiver,
     String path,
     long bytesPerSecondMax,
     Optional<ChosenPoint.Gap> gap,
-    Optional<PointSource.Newer> newer,
-    Optional<String> away)
-    implements Plan.Kept {
+    Optional<PointSource.NewerPoint> newer,
+    Optional<String> unreachable)
+    implements Plan.Persistent {
 
   /**
    * @param from the archive that has the point
-   * @param node host of the path; empty if there is only one host
-   * @throws RefusedException {@code bad-input} or {@code unknown-server}
+   * @param host host of the path; empty if there is only one host
+   * @throws BackstayException {@code bad-input} or {@code unknown-server}
    */
   public static RestorePlan choose(
       Head head,
       CatalogView view,
-      ProtectionRecord record,
+      VolumeRecord record,
       String from,
       ChosenPoint chosen,
-      Optional<String> node,
+      Optional<String> host,
       String path,
       long bytesPerSecondMax)
-      throws RefusedException {
-    GroupServers servers = new GroupServers(view);
-    String on = servers.node(node);
-    ServerRecord archive = servers.named(from, Role.ARCHIVE);
+      throws BackstayException {
+    ServerResolver servers = new ServerResolver(view);
+    String on = servers.resolveHost(host);
+    ServerRecord archive = servers.byName(from, Role.ARCHIVE);
     return new RestorePlan(
         head,
         record.volume(),
@@ -74,8 +74,8 @@ public record RestorePlan(
         Optional.empty());
   }
 
-  public RestorePlan with(
-      Optional<PointSource.Newer> elsewhere, Optional<String> unreachablePrimary) {
+  public RestorePlan withSourceWarnings(
+      Optional<PointSource.NewerPoint> elsewhere, Optional<String> unreachablePrimary) {
     return new RestorePlan(
         head,
         volume,
@@ -83,7 +83,7 @@ public record RestorePlan(
         gid,
         pointTime,
         sizeBytes,
-        node,
+        host,
         receiver,
         path,
         bytesPerSecondMax,
@@ -96,31 +96,31 @@ public record RestorePlan(
    * The host of a target.
    *
    * @param name name of the host; empty if there is only one
-   * @throws RefusedException {@code bad-input} or {@code unknown-server}
+   * @throws BackstayException {@code bad-input} or {@code unknown-server}
    */
-  public static String node(CatalogView view, Optional<String> name) throws RefusedException {
-    return new GroupServers(view).node(name);
+  public static String host(CatalogView view, Optional<String> name) throws BackstayException {
+    return new ServerResolver(view).resolveHost(name);
   }
 
   /** The archive writes local targets; a storage server writes those on other hosts (rule K6). */
-  private static Optional<Work.Receiver> receiver(
-      CatalogView view, ServerRecord archive, String node) throws RefusedException {
-    if (archive.node().equals(node)) return Optional.empty();
-    Optional<Work.Receiver> storage =
+  private static Optional<Work.RestoreReceiver> receiver(
+      CatalogView view, ServerRecord archive, String host) throws BackstayException {
+    if (archive.host().equals(host)) return Optional.empty();
+    Optional<Work.RestoreReceiver> storage =
         view.servers(Role.STORAGE).stream()
-            .filter(server -> server.node().equals(node))
-            .map(server -> new Work.Receiver(server.name(), server.address()))
+            .filter(server -> server.host().equals(host))
+            .map(server -> new Work.RestoreReceiver(server.name(), server.address()))
             .findFirst();
     if (storage.isPresent()) return storage;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.UNKNOWN_SERVER,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_SERVER,
                 "no server on host '%s' can write data from archive %s"
-                    .formatted(node, archive.name()))
+                    .formatted(host, archive.name()))
             .found("no storage server on that host")
             .next(
                 "restore to the archive's host, %s, or use --archive to choose an archive on %s"
-                    .formatted(archive.node(), node)));
+                    .formatted(archive.host(), host)));
   }
 
   @Override
@@ -129,18 +129,18 @@ public record RestorePlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "write %s of %s at gid %d (%s%s) from %s to %s:%s%s%s"
         .formatted(
-            Plan.bytes(sizeBytes),
+            Plan.formatBytes(sizeBytes),
             volume,
             gid,
             pointTime,
-            ChosenPoint.words(gap),
+            ChosenPoint.description(gap),
             archive,
-            node,
+            host,
             path,
-            Plan.rate(bytesPerSecondMax),
-            newer.map(value -> "; " + value.words()).orElse(""));
+            Plan.formatRateLimit(bytesPerSecondMax),
+            newer.map(value -> "; " + value.description()).orElse(""));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.workflow.restore;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
 import java.util.Optional;
@@ -17,20 +17,20 @@ import java.util.Optional;
  */
 public record RestoreSourcePlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     String archive,
     String archiveAddress,
     boolean isNewest,
     long gid,
-    Optional<Signed> signed)
-    implements Plan.Kept {
+    Optional<SignedContent> signed)
+    implements Plan.Persistent {
   /** The gid to request from the storage server; empty for the newest point. */
-  public Optional<Long> wanted() {
+  public Optional<Long> requestedGid() {
     return isNewest ? Optional.empty() : Optional.of(gid);
   }
 
   /** The updated record, if the restore changed the volume's file or device. */
-  public Optional<ProtectionRecord> recordAfter(WorkResult.SourceRestored done) {
+  public Optional<VolumeRecord> updatedRecord(WorkResult.SourceRestored done) {
     return done.source().map(source -> record.withSource(record.device(), source));
   }
 
@@ -45,7 +45,7 @@ public record RestoreSourcePlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "replace the contents of %s at %s:%s with %s from %s"
         .formatted(
             volume(),

@@ -3,8 +3,8 @@ package io.backstay.workflow.restore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.WhichPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
@@ -39,23 +39,23 @@ public interface RestoreSourceWorkflow {
       Boolean discard)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      new WhichPoint(gid, at, label, maxGap);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      new PointSelector(gid, at, label, maxGap);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
-    public WhichPoint which() {
-      return new WhichPoint(gid, at, label, maxGap);
+    public PointSelector pointSelector() {
+      return new PointSelector(gid, at, label, maxGap);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RESTORE_SOURCE;
     }
 
     @Override
     public String summary() {
-      return "restore %s in place to %s".formatted(volume, which());
+      return "restore %s in place to %s".formatted(volume, pointSelector());
     }
   }
 

@@ -1,12 +1,12 @@
 package io.backstay.workflow.restore;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RestoreInPlace;
+import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.backup.HashBackupWorkflow;
-import io.backstay.workflow.core.LaterRun;
+import io.backstay.workflow.core.DetachedRunStarter;
 import io.backstay.workflow.core.RunSteps;
 import java.util.Optional;
 
@@ -21,12 +21,14 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     steps.awaitGrant();
-    Result result = steps.reserved(epoch -> restore(input, epoch));
-    boolean begun = LaterRun.begin(new HashBackupWorkflow.Input(input.volume(), null, null));
+    Result result = steps.withReservation(epoch -> restore(input, epoch));
+    boolean begun =
+        DetachedRunStarter.start(new HashBackupWorkflow.Input(input.volume(), null, null));
     steps
-        .notes()
-        .did(begun ? "started a backup of the volume" : "the volume is already being backed up");
-    steps.notes().over();
+        .progressLog()
+        .recordCompleted(
+            begun ? "started a backup of the volume" : "the volume is already being backed up");
+    steps.progressLog().finish();
     return result;
   }
 
@@ -34,19 +36,19 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
     RestoreSourcePlan plan =
         steps.plan(RestorePlanActivities.class, planner -> planner.planRestoreSource(input));
     Work work =
-        new RestoreInPlace(
-            plan.wanted(),
+        new RestoreInPlaceRequest(
+            plan.requestedGid(),
             plan.archive(),
             plan.archiveAddress(),
             Optional.empty(),
             Boolean.TRUE.equals(input.discard()),
             plan.signed());
-    Order order = steps.order(plan.server(), "restore-source", epoch, work);
-    String doing = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
-    var done = steps.carryOut(order, doing, WorkResult.SourceRestored.class);
+    OperationRequest request = steps.newRequest(plan.server(), "restore-source", epoch, work);
+    String description = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
+    var done = steps.execute(request, description, WorkResult.SourceRestored.class);
     // The storage server serves the volume as soon as its record names the right device.
-    plan.recordAfter(done)
-        .ifPresent(next -> steps.tell(plan.server(), epoch, steps.writeRecord(epoch, next)));
+    plan.updatedRecord(done)
+        .ifPresent(next -> steps.sendRecord(plan.server(), epoch, steps.writeRecord(epoch, next)));
     return new Result(
         plan.volume(),
         done.gid(),

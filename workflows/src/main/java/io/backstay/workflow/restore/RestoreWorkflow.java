@@ -6,11 +6,11 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.core.Grants;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.GrantCodec;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.WhichPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
@@ -37,7 +37,7 @@ public interface RestoreWorkflow {
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param archive server name; null to use the primary archive, unless it lacks the point or
    *     another archive has a newer point
-   * @param grant see {@link Grants}: a signed {@link io.backstay.model.PathPermission} for the
+   * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.PathPermission} for the
    *     target. Without a grant, the run waits for approval (rule U2), unless the target is a new
    *     file in a restore directory
    */
@@ -63,21 +63,21 @@ public interface RestoreWorkflow {
     private static final Pattern HASH = Pattern.compile("/[0-9a-f]{32,}");
 
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       overwrite = Objects.requireNonNullElse(overwrite, false);
-      new WhichPoint(gid, at, label, maxGap);
-      Place.parse("target", to);
-      Rate.bytesPerSecond(rateLimit);
-      if (archive != null) Names.require("server", archive);
-      Grants.decode(grant);
+      new PointSelector(gid, at, label, maxGap);
+      HostPath.parse("target", to);
+      RateParser.parse(rateLimit);
+      if (archive != null) Names.requireValid("server", archive);
+      GrantCodec.decode(grant);
     }
 
-    public WhichPoint which() {
-      return new WhichPoint(gid, at, label, maxGap);
+    public PointSelector pointSelector() {
+      return new PointSelector(gid, at, label, maxGap);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RESTORE;
     }
 
@@ -94,7 +94,7 @@ public interface RestoreWorkflow {
     }
 
     /** The restore target in this id; empty for other run types, or if the path was hashed. */
-    public static Optional<String> target(String workflowId) {
+    public static Optional<String> targetFromId(String workflowId) {
       Matcher id = ID.matcher(workflowId);
       return id.matches()
           ? Optional.of(id.group(1)).filter(it -> !HASH.matcher(it).matches())
@@ -119,8 +119,8 @@ public interface RestoreWorkflow {
    * @param archive source of the data
    * @param newer a newer point at another archive, if the user explicitly chose an archive; null if
    *     there is none
-   * @param away the primary archive, if it was unreachable and may have a newer point; otherwise
-   *     null
+   * @param unreachable the primary archive, if it was unreachable and may have a newer point;
+   *     otherwise null
    */
   record Result(
       String volume,
@@ -132,10 +132,10 @@ public interface RestoreWorkflow {
       @Nullable String sha256,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.@Nullable Evidence gapEvidence,
+      ChosenPoint.@Nullable GapEvidence gapEvidence,
       String archive,
-      PointSource.@Nullable Newer newer,
-      @Nullable String away) {
+      PointSource.@Nullable NewerPoint newer,
+      @Nullable String unreachable) {
 
     public static Result of(Input input, RestorePlan plan, WorkResult.Restored done) {
       return new Result(
@@ -151,7 +151,7 @@ public interface RestoreWorkflow {
           plan.gap().map(ChosenPoint.Gap::evidence).orElse(null),
           plan.archive(),
           plan.newer().orElse(null),
-          plan.away().orElse(null));
+          plan.unreachable().orElse(null));
     }
   }
 

@@ -2,8 +2,8 @@ package io.backstay.workflow.retention;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.WhichPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
@@ -27,23 +27,23 @@ public interface ApplyWorkflow {
   record Input(String volume, Long gid, Instant at, String label, String maxGap, String archive)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      new WhichPoint(gid, at, label, maxGap).requireNamed();
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      new PointSelector(gid, at, label, maxGap).requireSpecified();
+      if (archive != null) Names.requireValid("server", archive);
     }
 
-    WhichPoint which() {
-      return new WhichPoint(gid, at, label, maxGap);
+    PointSelector pointSelector() {
+      return new PointSelector(gid, at, label, maxGap);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.APPLY;
     }
 
     @Override
     public String summary() {
-      return "apply diffs of %s up to %s".formatted(volume, which());
+      return "apply diffs of %s up to %s".formatted(volume, pointSelector());
     }
   }
 

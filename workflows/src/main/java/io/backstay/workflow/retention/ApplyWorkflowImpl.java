@@ -4,19 +4,19 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 import java.util.Optional;
 
 /** Makes the selected point the oldest point. */
 public final class ApplyWorkflowImpl implements ApplyWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.APPLY);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.APPLY);
 
   @Override
   public Result run(Input input) {
     return operation.run(
         input,
         PointPlanActivities.class,
-        planner -> planner.planPoint(input.volume(), input.archive(), input.which()),
+        planner -> planner.planPoint(input.volume(), input.archive(), input.pointSelector()),
         plan -> new Work.Apply(plan.gid(), Optional.empty()),
         WorkResult.Applied.class,
         (plan, done) ->

@@ -15,14 +15,14 @@ public interface DeletePointWorkflow {
 
   record Input(String volume, Long gid) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (gid == null)
         throw new IllegalArgumentException("'gid' is missing: specify the gid of a restore point");
       if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.DELETE_POINT;
     }
 

@@ -4,12 +4,13 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 import java.util.Optional;
 
 /** Deletes the point at the primary archive. */
 public final class DeletePointWorkflowImpl implements DeletePointWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.DELETE_POINT);
+  private final SingleOperationRunner operation =
+      new SingleOperationRunner(OperationKind.DELETE_POINT);
 
   @Override
   public Result run(Input input) {

@@ -22,22 +22,22 @@ public interface MergeWorkflow {
   record Input(String volume, Long fromGid, Long toGid, String archive)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (fromGid == null || toGid == null)
         throw new IllegalArgumentException("specify both fromGid and toGid");
       if (fromGid < 0 || fromGid >= toGid)
         throw new IllegalArgumentException(
             "there is nothing between gid %d and gid %d".formatted(fromGid, toGid));
-      if (archive != null) Names.require("server", archive);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     /** The target of a grant for this merge. */
-    public String target() {
+    public String grantTarget() {
       return "%d-%d".formatted(fromGid, toGid);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.MERGE;
     }
 

@@ -4,12 +4,12 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 import java.util.Optional;
 
 /** Merges the diffs at the archive. */
 public final class MergeWorkflowImpl implements MergeWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.MERGE);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.MERGE);
 
   @Override
   public Result run(Input input) {

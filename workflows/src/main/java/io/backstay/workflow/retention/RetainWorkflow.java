@@ -2,7 +2,7 @@ package io.backstay.workflow.retention;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -20,13 +20,13 @@ public interface RetainWorkflow {
   record Input(String volume, String archive, String grant) implements RunInput<Result> {
 
     public Input {
-      Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
-      Grants.decode(grant);
+      Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
+      GrantCodec.decode(grant);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RETAIN;
     }
 

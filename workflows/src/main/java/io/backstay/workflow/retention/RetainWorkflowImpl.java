@@ -4,13 +4,13 @@ import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.Grants;
+import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Tells the archive to select and remove points. */
 public final class RetainWorkflowImpl implements RetainWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.RETAIN);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.RETAIN);
 
   @Override
   public Result run(Input input) {
@@ -20,11 +20,12 @@ public final class RetainWorkflowImpl implements RetainWorkflow {
         planner -> planner.planArchive(input.volume(), input.archive()),
         plan ->
             plan.bucket()
-                .<Work>map(
-                    bucket -> new BucketWork.RetainInBucket(bucket, Grants.decode(input.grant())))
-                .orElseGet(() -> new Work.Retain(Grants.decode(input.grant()))),
+                .<Work>map(bucket ->
+                    new BucketWork.RetainInBucket(bucket, GrantCodec.decode(input.grant())))
+                .orElseGet(() -> new Work.Retain(GrantCodec.decode(input.grant()))),
         WorkResult.Retained.class,
         (plan, done) ->
-            new Result(plan.volume(), plan.copy(), done.kept(), done.removed(), done.seconds()));
+            new Result(
+                plan.volume(), plan.copyName(), done.kept(), done.removed(), done.seconds()));
   }
 }

@@ -21,17 +21,17 @@ public interface SetRetentionWorkflow {
    */
   record Input(String volume, String archive, RetentionPolicy policy) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     /** The work, without its grant, if {@code archive} names an archive. */
-    public Work.SetRetention atArchive() {
+    public Work.SetRetention archiveWork() {
       return new Work.SetRetention(Optional.ofNullable(policy), Optional.empty());
     }
 
     /** The work, without its grant, if {@code archive} names a bucket. */
-    public BucketWork.SetBucketRetention inBucket(String bucket) {
+    public BucketWork.SetBucketRetention bucketWork(String bucket) {
       return new BucketWork.SetBucketRetention(
           bucket, Optional.ofNullable(policy), Optional.empty());
     }
@@ -42,7 +42,7 @@ public interface SetRetentionWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SET_RETENTION;
     }
 

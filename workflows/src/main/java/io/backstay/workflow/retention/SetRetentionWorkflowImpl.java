@@ -4,11 +4,12 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Sends the policy to the archive. */
 public final class SetRetentionWorkflowImpl implements SetRetentionWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.SET_RETENTION);
+  private final SingleOperationRunner operation =
+      new SingleOperationRunner(OperationKind.SET_RETENTION);
 
   @Override
   public Result run(Input input) {
@@ -16,8 +17,8 @@ public final class SetRetentionWorkflowImpl implements SetRetentionWorkflow {
         input,
         PointPlanActivities.class,
         planner -> planner.planArchive(input.volume(), input.archive()),
-        plan -> plan.bucket().<Work>map(input::inBucket).orElseGet(input::atArchive),
+        plan -> plan.bucket().<Work>map(input::bucketWork).orElseGet(input::archiveWork),
         WorkResult.RetentionSet.class,
-        (plan, done) -> new Result(plan.volume(), plan.copy()));
+        (plan, done) -> new Result(plan.volume(), plan.copyName()));
   }
 }

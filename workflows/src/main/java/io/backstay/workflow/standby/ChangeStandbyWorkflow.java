@@ -26,11 +26,11 @@ public interface ChangeStandbyWorkflow {
   record Input(String volume, String storage, String device, Boolean remove, Boolean gone)
       implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (storage == null)
         throw new IllegalArgumentException(
             "'storage' is missing: specify the standby storage server");
-      Names.require("server", storage);
+      Names.requireValid("server", storage);
       remove = Objects.requireNonNullElse(remove, false);
       gone = Objects.requireNonNullElse(gone, false);
       if (device != null && !device.startsWith("/"))
@@ -41,7 +41,7 @@ public interface ChangeStandbyWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return remove ? OperationKind.CLEAR_VOLUME : OperationKind.SET_VOLUME;
     }
 

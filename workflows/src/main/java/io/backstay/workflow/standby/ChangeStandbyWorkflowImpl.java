@@ -1,7 +1,7 @@
 package io.backstay.workflow.standby;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Standby;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -25,27 +25,28 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
     if (input.needsGrant()) steps.awaitGrant();
     Result result;
     try {
-      result = steps.reserved(epoch -> input.remove() ? remove(input, epoch) : add(input, epoch));
+      result =
+          steps.withReservation(epoch -> input.remove() ? remove(input, epoch) : add(input, epoch));
     } catch (ApplicationFailure refused) {
       if (named && !RunSteps.isSuperseded(refused)) forget(input);
       throw refused;
     }
-    steps.notes().over();
+    steps.progressLog().finish();
     return result;
   }
 
   private Result add(Input input, long epoch) {
     StandbyPlan plan =
         steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
-    Signed signed = steps.writeRecord(epoch, plan.record());
-    named = !plan.there();
-    if (!plan.there()) {
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    named = !plan.existsAtStandby();
+    if (!plan.existsAtStandby()) {
       String server = input.storage();
-      var order = steps.order(server, "add/" + server, epoch, new Work.AddVolume(signed));
-      steps.carryOut(order, "adding the volume on " + server, WorkResult.VolumeAdded.class);
+      var request = steps.newRequest(server, "add/" + server, epoch, new Work.AddVolume(signed));
+      steps.execute(request, "adding the volume on " + server, WorkResult.VolumeAdded.class);
     }
     named = false;
-    steps.tell(plan.record().storage(), epoch, signed);
+    steps.sendRecord(plan.record().storage(), epoch, signed);
     return Result.of(plan, plan.record().standby(plan.storage()).map(Standby::device));
   }
 
@@ -53,23 +54,23 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
     StandbyPlan plan =
         steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
     Optional<String> data = Optional.empty();
-    if (plan.there()) {
+    if (plan.existsAtStandby()) {
       String server = input.storage();
       var work = new Work.ClearVolume(Optional.empty());
-      var order = steps.order(server, "clear/" + server, epoch, work);
+      var request = steps.newRequest(server, "clear/" + server, epoch, work);
       data =
           steps
-              .carryOut(order, "clearing the volume on " + server, WorkResult.VolumeCleared.class)
+              .execute(request, "clearing the volume on " + server, WorkResult.VolumeCleared.class)
               .data();
     }
-    steps.tell(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));
+    steps.sendRecord(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));
     return Result.of(plan, data);
   }
 
   /** Removes the standby from the record after the standby has refused the volume. */
   private void forget(Input input) {
     Input gone = new Input(input.volume(), input.storage(), null, true, true);
-    steps.reserved(epoch ->
+    steps.withReservation(epoch ->
         steps.writeRecord(
             epoch,
             steps

@@ -1,15 +1,15 @@
 package io.backstay.workflow.standby;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Standby;
-import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.GroupServers;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.util.List;
@@ -26,7 +26,7 @@ import java.util.Map;
  */
 public record SwitchTargetPlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     String to,
     String target,
     boolean compares,
@@ -35,24 +35,24 @@ public record SwitchTargetPlan(
   /** The steps that change the record. */
   public enum Step {
     /** The standby starts sending its log as well. */
-    SUCCEED,
+    MARK_SUCCESSOR,
     /** The standby becomes the target, and the previous target becomes a standby. */
     TAKE_OVER,
     /** Roll back to the state before the run. */
-    GIVE_UP
+    ABORT
   }
 
   /**
    * Performs the checks that do not require contacting a server.
    *
-   * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
+   * @throws BackstayException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
    */
-  public static void requireStandby(CatalogView view, ProtectionRecord record, String to)
-      throws RefusedException {
-    ArchiveChoice.requireLog(record, "change the target of");
-    new GroupServers(view).named(to, Role.STORAGE);
+  public static void requireStandby(CatalogView view, VolumeRecord record, String to)
+      throws BackstayException {
+    ArchiveSelector.requireLog(record, "change the target of");
+    new ServerResolver(view).byName(to, Role.STORAGE);
     if (record.storages().contains(to)) return;
-    throw refused(
+    throw error(
         record,
         to,
         "that server is not a standby for the volume",
@@ -60,56 +60,56 @@ public record SwitchTargetPlan(
   }
 
   /**
-   * @param facts the volume's facts by server; unreachable servers are omitted
+   * @param info the volume's facts by server; unreachable servers are omitted
    * @param accept whether the user accepts that the data may differ from the old target's
-   * @throws RefusedException {@code wrong-state} or {@code unreachable}
+   * @throws BackstayException {@code wrong-state} or {@code unreachable}
    */
   public static SwitchTargetPlan choose(
       Head head,
-      ProtectionRecord record,
+      VolumeRecord record,
       String to,
       Step step,
-      Map<String, Reply.VolumeFacts> facts,
+      Map<String, Reply.VolumeInfo> info,
       boolean accept)
-      throws RefusedException {
+      throws BackstayException {
     boolean isTarget = to.equals(record.storage());
-    if (step == Step.SUCCEED && !isTarget) requireReady(record, to, facts, accept);
-    Reply.VolumeFacts archive = facts.get(record.primary());
+    if (step == Step.MARK_SUCCESSOR && !isTarget) requireReady(record, to, info, accept);
+    Reply.VolumeInfo archive = info.get(record.primary());
     return new SwitchTargetPlan(
         head,
         next(record, to, step),
         to,
         record.storage(),
         !isTarget && !accept,
-        archive != null && archive.newest().isEmpty()
+        archive != null && archive.newestPoint().isEmpty()
             ? OperationKind.FULL_BACKUP
             : OperationKind.HASH_BACKUP);
   }
 
-  private static ProtectionRecord next(ProtectionRecord record, String to, Step step) {
+  private static VolumeRecord next(VolumeRecord record, String to, Step step) {
     if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTarget(to);
     List<Standby> standbys =
         record.standbys().stream()
-            .map(one -> one.succeeding(step == Step.SUCCEED && one.storage().equals(to)))
+            .map(one -> one.withSuccessor(step == Step.MARK_SUCCESSOR && one.storage().equals(to)))
             .toList();
     return standbys.equals(record.standbys()) ? record : record.withStandbys(standbys);
   }
 
   private static void requireReady(
-      ProtectionRecord record, String to, Map<String, Reply.VolumeFacts> facts, boolean accept)
-      throws RefusedException {
+      VolumeRecord record, String to, Map<String, Reply.VolumeInfo> info, boolean accept)
+      throws BackstayException {
     String volume = record.volume();
-    Reply.VolumeFacts standby = facts.get(to);
+    Reply.VolumeInfo standby = info.get(to);
     if (standby == null || standby.state().endsWith("STOPPED"))
-      throw refused(
+      throw error(
           record,
           to,
           standby == null ? to + " has no such volume" : "that server is not serving the volume",
           standby == null
               ? "backstay volume standby add %s --server %s".formatted(volume, to)
               : "backstay volume start %s --server %s".formatted(volume, to));
-    if (accept || facts.containsKey(record.storage())) return;
-    throw refused(
+    if (accept || info.containsKey(record.storage())) return;
+    throw error(
         record,
         to,
         "%s does not answer, so Backstay cannot check that both storage servers have the same data"
@@ -119,10 +119,9 @@ public record SwitchTargetPlan(
   }
 
   /** The refusal used when both storage servers responded but their data differs. */
-  public static Refusal different(SwitchTargetPlan plan, int ranges, long firstOffset) {
-    return Refusal.of(
-            RefusalCode.WRONG_STATE,
-            "%s and %s have different data".formatted(plan.target, plan.to))
+  public static ErrorInfo mismatchError(SwitchTargetPlan plan, int ranges, long firstOffset) {
+    return ErrorInfo.of(
+            ErrorCode.WRONG_STATE, "%s and %s have different data".formatted(plan.target, plan.to))
         .attempted("make %s the target of %s".formatted(plan.to, plan.volume()))
         .found("%d ranges of 1 MiB differ, the first at byte %d".formatted(ranges, firstOffset))
         .next(
@@ -130,11 +129,11 @@ public record SwitchTargetPlan(
                 .formatted(plan.to, plan.volume(), plan.to));
   }
 
-  private static RefusedException refused(
-      ProtectionRecord record, String to, String found, String next) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+  private static BackstayException error(
+      VolumeRecord record, String to, String found, String next) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "%s cannot become the target of %s right now".formatted(to, record.volume()))
             .attempted("make %s the target of %s".formatted(to, record.volume()))
             .found(found)
@@ -142,7 +141,7 @@ public record SwitchTargetPlan(
   }
 
   /** The servers to notify: the future target, and the archive that it sends to. */
-  public List<String> told() {
+  public List<String> recipients() {
     return List.of(record.primary(), to);
   }
 
@@ -150,12 +149,12 @@ public record SwitchTargetPlan(
    * The other archives. They need a replication run, because they lack the point where the new
    * target's log starts (rule H7).
    */
-  public List<String> others() {
-    return record.copiesBut(record.primary());
+  public List<String> otherArchives() {
+    return record.allArchivesExcept(record.primary());
   }
 
   /** Whether the server is already the target, so that nothing has to change. */
-  public boolean isTarget() {
+  public boolean isAlreadyTarget() {
     return to.equals(target);
   }
 
@@ -170,8 +169,8 @@ public record SwitchTargetPlan(
   }
 
   @Override
-  public String words() {
-    return isTarget()
+  public String description() {
+    return isAlreadyTarget()
         ? "%s is the target of %s".formatted(to, volume())
         : "make %s the target of %s instead of %s".formatted(to, volume(), target);
   }

@@ -23,16 +23,16 @@ public interface SwitchTargetWorkflow {
    */
   record Input(String volume, String to, Boolean acceptDifference) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (to == null)
         throw new IllegalArgumentException(
             "'to' is missing: specify the new target storage server");
-      Names.require("server", to);
+      Names.requireValid("server", to);
       acceptDifference = Objects.requireNonNullElse(acceptDifference, false);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SET_VOLUME;
     }
 

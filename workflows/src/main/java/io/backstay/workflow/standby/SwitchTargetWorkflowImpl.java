@@ -1,15 +1,15 @@
 package io.backstay.workflow.standby;
 
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.ComparisonActivities;
-import io.backstay.activity.ComparisonActivities.Compared;
-import io.backstay.activity.ComparisonActivities.Twins;
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ComparisonActivities.ComparisonResult;
+import io.backstay.activity.ComparisonActivities.StoragePair;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.backup.BackupSteps;
-import io.backstay.workflow.backup.BackupSteps.Transfer;
+import io.backstay.workflow.backup.BackupSteps.TransferResult;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.standby.SwitchTargetPlan.Step;
 import io.temporal.failure.ApplicationFailure;
@@ -28,16 +28,16 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
   @Override
   public Result run(Input given) {
     input = steps.begin(given);
-    SwitchTargetPlan plan = plan(Step.SUCCEED);
+    SwitchTargetPlan plan = plan(Step.MARK_SUCCESSOR);
     if (plan.compares()) requireEqualData(plan);
     Result result;
     try {
-      result = plan.isTarget() ? confirmTarget() : switchTarget(plan);
+      result = plan.isAlreadyTarget() ? confirmTarget() : switchTarget(plan);
     } catch (TemporalFailure e) {
       if (!RunSteps.isSuperseded(e)) steps.runDetached(this::rollBack);
       throw e;
     }
-    steps.notes().over();
+    steps.progressLog().finish();
     return result;
   }
 
@@ -49,7 +49,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     // The old target may have started a newer log before it became the standby. The newest point
     // then comes from that log, and the new target must send the differences.
     backUpFromSuccessor(backup.nextHashBackup(), OperationKind.HASH_BACKUP);
-    backup.updateReplicas(plan.volume(), plan.record().primary(), plan.others());
+    backup.updateReplicas(plan.volume(), plan.record().primary(), plan.otherArchives());
     return new Result(
         plan.volume(),
         plan.to(),
@@ -66,27 +66,28 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
   }
 
   private void requireEqualData(SwitchTargetPlan plan) {
-    var twins = new Twins(plan.volume(), plan.target(), plan.to(), plan.record().sizeBytes());
+    var pair = new StoragePair(plan.volume(), plan.target(), plan.to(), plan.record().sizeBytes());
     String comparing =
         "comparing %s on %s and %s".formatted(plan.volume(), plan.target(), plan.to());
-    steps.notes().at(comparing);
-    Compared found =
-        steps.await(ComparisonActivities.class, comparing, storages -> storages.compare(twins));
-    steps.notes().did(comparing);
+    steps.progressLog().beginStep(comparing);
+    ComparisonResult found =
+        steps.callWithHeartbeats(
+            ComparisonActivities.class, comparing, storages -> storages.compare(pair));
+    steps.progressLog().recordCompleted(comparing);
     if (found.ranges() > 0)
-      throw RefusalFailure.of(
-          SwitchTargetPlan.different(plan, found.ranges(), found.firstOffset()));
+      throw ApplicationFailures.of(
+          SwitchTargetPlan.mismatchError(plan, found.ranges(), found.firstOffset()));
   }
 
   /** Lets the standby send to the archive, while the old target still protects the volume. */
   private void markSuccessor() {
-    updateRecord(Step.SUCCEED);
+    updateRecord(Step.MARK_SUCCESSOR);
   }
 
   /** Empty if the archive already has all the data (rule H3). */
   private Optional<WorkResult.BackedUp> backUpFromSuccessor(
       BackupSteps backup, OperationKind kind) {
-    LongFunction<Transfer> send =
+    LongFunction<TransferResult> send =
         epoch ->
             backup.transfer(
                 steps.plan(
@@ -94,9 +95,11 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
                 epoch);
     try {
       return Optional.of(
-          backup.withRetries(() -> backup.awaitRestorable(steps.reserved(kind, send))).result());
+          backup
+              .withRetries(() -> backup.awaitRestorable(steps.withReservation(kind, send)))
+              .result());
     } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.LOG_INTACT)) throw e;
+      if (!ApplicationFailures.hasCode(e, ErrorCode.LOG_INTACT)) throw e;
       return Optional.empty();
     }
   }
@@ -107,16 +110,17 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
 
   /** Removes the successor's mark. A completed switch is kept. */
   private SwitchTargetPlan rollBack() {
-    return updateRecord(Step.GIVE_UP);
+    return updateRecord(Step.ABORT);
   }
 
   private SwitchTargetPlan updateRecord(Step step) {
-    return steps.reserved(epoch -> {
+    return steps.withReservation(epoch -> {
       SwitchTargetPlan plan = plan(step);
-      Signed signed = steps.writeRecord(epoch, plan.record());
+      SignedContent signed = steps.writeRecord(epoch, plan.record());
       // The archive comes first: it must know the successor before the successor starts sending.
-      boolean isRolledBack = step == Step.GIVE_UP && !plan.isTarget();
-      if (!isRolledBack) for (String server : plan.told()) steps.tell(server, epoch, signed);
+      boolean isRolledBack = step == Step.ABORT && !plan.isAlreadyTarget();
+      if (!isRolledBack)
+        for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
       return plan;
     });
   }

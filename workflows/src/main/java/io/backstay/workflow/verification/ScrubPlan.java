@@ -1,13 +1,13 @@
 package io.backstay.workflow.verification;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.policy.ArchiveChoice;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.policy.GroupServers;
 import io.backstay.policy.Plan;
+import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.util.ArrayList;
@@ -49,15 +49,15 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
    */
   public static ScrubPlan choose(
       Head head, CatalogView view, String volumes, Optional<String> archive)
-      throws RefusedException {
-    if (archive.isPresent()) new GroupServers(view).named(archive.get(), Role.ARCHIVE);
+      throws BackstayException {
+    if (archive.isPresent()) new ServerResolver(view).byName(archive.get(), Role.ARCHIVE);
     List<Copy> copies = new ArrayList<>();
-    for (String name : ForEachPlan.matching(view, volumes, view.volumes().keySet())) {
-      ProtectionRecord record = view.volumes().get(name);
-      if (name.equals(volumes)) ArchiveChoice.of(view, record, archive);
-      for (String one : record.copies())
+    for (String name : ForEachPlan.matchingVolumes(view, volumes, view.volumes().keySet())) {
+      VolumeRecord record = view.volumes().get(name);
+      if (name.equals(volumes)) ArchiveSelector.select(view, record, archive);
+      for (String one : record.allArchives())
         if (archive.orElse(one).equals(one))
-          copies.add(new Copy(name, one, record.copiesBut(one), 0));
+          copies.add(new Copy(name, one, record.allArchivesExcept(one), 0));
     }
     return new ScrubPlan(head, volumes, copies, Set.of());
   }
@@ -72,14 +72,14 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
    *
    * @param stored the volumes of the archives that answer
    */
-  public ScrubPlan weighed(Map<String, Reply.Volumes> stored, Set<String> checkedPools) {
+  public ScrubPlan withSizes(Map<String, Reply.Volumes> stored, Set<String> checkedPools) {
     List<Copy> weighed = new ArrayList<>();
     for (Copy copy : copies) {
       long bytes =
           Optional.ofNullable(stored.get(copy.archive()))
               .flatMap(all -> all.find(copy.volume()))
-              .flatMap(Reply.VolumeFacts::archive)
-              .flatMap(Reply.ArchiveFacts::storedBytes)
+              .flatMap(Reply.VolumeInfo::archive)
+              .flatMap(Reply.ArchiveVolumeInfo::storedBytes)
               .orElse(0L);
       weighed.add(new Copy(copy.volume(), copy.archive(), copy.others(), bytes));
     }
@@ -108,7 +108,7 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
   }
 
   @Override
-  public String words() {
-    return "scrub " + Names.some(copies.stream().map(Copy::toString).toList());
+  public String description() {
+    return "scrub " + Names.summarize(copies.stream().map(Copy::toString).toList());
   }
 }

@@ -25,8 +25,8 @@ public interface VerifyAllWorkflow {
 
     public Input {
       volume = Objects.requireNonNullElse(volume, ALL);
-      if (!volume.equals(ALL)) Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
+      if (!volume.equals(ALL)) Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
     public boolean coversAll() {
@@ -34,7 +34,7 @@ public interface VerifyAllWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.VERIFY;
     }
 

@@ -1,16 +1,16 @@
 package io.backstay.workflow.verification;
 
-import io.backstay.activity.OperationActivities.Order;
-import io.backstay.activity.RefusalFailure;
-import io.backstay.model.Heal;
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.activity.OperationActivities.OperationRequest;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.HealRequest;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Scrub;
-import io.backstay.model.Scrub.Reading;
+import io.backstay.model.ScrubRequest;
+import io.backstay.model.ScrubRequest.Scope;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.ChildRuns;
+import io.backstay.workflow.core.ChildRunBatch;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.core.RunSteps;
 import io.temporal.failure.ApplicationFailure;
@@ -48,37 +48,40 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
     for (ScrubPlan.Copy copy : plan.copies()) {
       boolean withPool = input.coversAll() && !archivesRead.contains(copy.archive());
       long poolBytes = withPool ? plan.poolBytes(copy.archive()) : 0;
-      steps.notes().share(new RunStatus.Share(doneBytes, copy.bytes() + poolBytes, totalBytes));
+      steps
+          .progressLog()
+          .share(new RunStatus.ProgressSlice(doneBytes, copy.bytes() + poolBytes, totalBytes));
       doneBytes += copy.bytes();
-      String doing = "scrubbing %s (%d of %d)".formatted(copy, ++number, plan.copies().size());
+      String description =
+          "scrubbing %s (%d of %d)".formatted(copy, ++number, plan.copies().size());
       try {
-        var work = new Scrub(withPool ? Reading.POOL_AND_VOLUME : Reading.VOLUME);
-        var read = carryOut(copy, "scrub", work, doing, WorkResult.Scrubbed.class);
+        var work = new ScrubRequest(withPool ? Scope.POOL_AND_VOLUME : Scope.VOLUME);
+        var read = execute(copy, "scrub", work, description, WorkResult.Scrubbed.class);
         doneBytes += poolBytes;
-        steps.notes().share(new RunStatus.Share(doneBytes, 0, totalBytes));
-        settle(copy, read);
+        steps.progressLog().share(new RunStatus.ProgressSlice(doneBytes, 0, totalBytes));
+        processResult(copy, read);
       } catch (ApplicationFailure e) {
 
         // A volume without a backup is in the wrong state, and has nothing to read.
-        if (!RefusalFailure.isOf(e, RefusalCode.WRONG_STATE))
-          failed.add(copy + ": " + ChildRuns.reason(e));
+        if (!ApplicationFailures.hasCode(e, ErrorCode.WRONG_STATE))
+          failed.add(copy + ": " + ChildRunBatch.failureReason(e));
       }
     }
-    if (!damaged.isEmpty() || !failed.isEmpty()) throw RefusalFailure.of(refusal(input));
-    steps.notes().over();
+    if (!damaged.isEmpty() || !failed.isEmpty()) throw ApplicationFailures.of(error(input));
+    steps.progressLog().finish();
     double seconds = (Workflow.currentTimeMillis() - began) / 1000.0;
     return new Result(input.volume(), copies, bytesRead, repaired, healed, seconds);
   }
 
   /** Counts what was read, and heals the damage. */
-  private void settle(ScrubPlan.Copy copy, WorkResult.Scrubbed read) {
+  private void processResult(ScrubPlan.Copy copy, WorkResult.Scrubbed read) {
     archivesRead.add(copy.archive());
     copies++;
     bytesRead += read.bytesRead();
     repaired += read.repaired();
     List<String> left = read.damage();
     for (String other : copy.others())
-      if (read.invitesHeal() && !left.isEmpty()) left = heal(copy, other);
+      if (read.healRecommended() && !left.isEmpty()) left = heal(copy, other);
     for (String one : read.damage()) if (!left.contains(one)) healed.add(copy + ": " + one);
     for (String one : left) damaged.add(copy + ": " + one);
     if (read.lostStripes() > 0)
@@ -89,32 +92,35 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
 
   /** Returns the damage that remains. */
   private List<String> heal(ScrubPlan.Copy copy, String from) {
-    String doing = "healing %s with data from %s".formatted(copy, from);
+    String description = "healing %s with data from %s".formatted(copy, from);
     try {
-      carryOut(copy, "heal/" + from, new Heal(from), doing, WorkResult.class);
+      execute(copy, "heal/" + from, new HealRequest(from), description, WorkResult.class);
     } catch (ApplicationFailure e) {
-      steps.notes().did("%s: %s".formatted(doing, ChildRuns.reason(e)));
+      steps
+          .progressLog()
+          .recordCompleted("%s: %s".formatted(description, ChildRunBatch.failureReason(e)));
     }
-    Scrub ask = new Scrub(Reading.NOTHING);
-    return carryOut(copy, "left/" + from, ask, "checking " + copy, WorkResult.Scrubbed.class)
+    ScrubRequest request = new ScrubRequest(Scope.NOTHING);
+    return execute(copy, "left/" + from, request, "checking " + copy, WorkResult.Scrubbed.class)
         .damage();
   }
 
-  private <T extends WorkResult> T carryOut(
-      ScrubPlan.Copy copy, String step, Work work, String doing, Class<T> type) {
-    String operation = String.join("/", steps.originalRun(), copy.volume(), copy.archive(), step);
-    Order order = new Order(copy.archive(), operation, copy.volume(), 0, work, Optional.empty());
-    return steps.carryOut(order, doing, type);
+  private <T extends WorkResult> T execute(
+      ScrubPlan.Copy copy, String step, Work work, String description, Class<T> type) {
+    String operation = String.join("/", steps.originalRunId(), copy.volume(), copy.archive(), step);
+    OperationRequest request =
+        new OperationRequest(copy.archive(), operation, copy.volume(), 0, work, Optional.empty());
+    return steps.execute(request, description, type);
   }
 
-  private Refusal refusal(Input input) {
-    Refusal refusal =
+  private ErrorInfo error(Input input) {
+    ErrorInfo error =
         damaged.isEmpty()
-            ? Refusal.of(RefusalCode.PARTIAL_FAILURE, "some copies could not be read")
-            : Refusal.of(RefusalCode.CORRUPT, "some data is still damaged");
+            ? ErrorInfo.of(ErrorCode.PARTIAL_FAILURE, "some copies could not be read")
+            : ErrorInfo.of(ErrorCode.CORRUPT, "some data is still damaged");
     List<String> all = Stream.concat(damaged.stream(), failed.stream()).toList();
     int more = all.size() - NAMED_MAX;
-    return refusal
+    return error
         .attempted(input.summary())
         .found(
             more > 0

@@ -3,8 +3,8 @@ package io.backstay.workflow.verification;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.policy.ChosenPoint;
+import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.WhichPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
@@ -19,7 +19,7 @@ public interface VerifyRestoreWorkflow {
   String TYPE = "VerifyRestore";
 
   /**
-   * Selects the point like {@link WhichPoint}.
+   * Selects the point like {@link PointSelector}.
    *
    * @param gid null if another field selects the point
    * @param archive name of an archive or a bucket; null for the volume's primary archive
@@ -36,17 +36,17 @@ public interface VerifyRestoreWorkflow {
     }
 
     public Input {
-      Names.require("volume", volume);
-      new WhichPoint(gid, at, label, maxGap);
-      if (archive != null) Names.require("server", archive);
+      Names.requireValid("volume", volume);
+      new PointSelector(gid, at, label, maxGap);
+      if (archive != null) Names.requireValid("server", archive);
     }
 
-    WhichPoint which() {
-      return new WhichPoint(gid, at, label, maxGap);
+    PointSelector pointSelector() {
+      return new PointSelector(gid, at, label, maxGap);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.VERIFY;
     }
 
@@ -64,7 +64,7 @@ public interface VerifyRestoreWorkflow {
 
     @Override
     public String summary() {
-      return "verification of %s at %s".formatted(volume, which());
+      return "verification of %s at %s".formatted(volume, pointSelector());
     }
   }
 
@@ -84,7 +84,7 @@ public interface VerifyRestoreWorkflow {
       double seconds,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.@Nullable Evidence gapEvidence) {}
+      ChosenPoint.@Nullable GapEvidence gapEvidence) {}
 
   @WorkflowMethod(name = TYPE)
   Result run(Input input);

@@ -6,18 +6,18 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Tells the archive to read and compare the point. */
 public final class VerifyRestoreWorkflowImpl implements VerifyRestoreWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.VERIFY);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.VERIFY);
 
   @Override
   public Result run(Input input) {
     return operation.run(
         input,
         PointPlanActivities.class,
-        planner -> planner.planPoint(input.volume(), input.archive(), input.which()),
+        planner -> planner.planPoint(input.volume(), input.archive(), input.pointSelector()),
         plan ->
             plan.bucket()
                 .<Work>map(use -> new BucketWork.VerifyBucketPoint(use.name(), plan.gid()))

@@ -2,7 +2,7 @@ package io.backstay.workflow.verification;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -23,13 +23,13 @@ public interface VerifySourceWorkflow {
    */
   record Input(String volume, String archive, String rateLimit) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
-      if (archive != null) Names.require("server", archive);
-      Rate.bytesPerSecond(rateLimit);
+      Names.requireValid("volume", volume);
+      if (archive != null) Names.requireValid("server", archive);
+      RateParser.parse(rateLimit);
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.VERIFY;
     }
 

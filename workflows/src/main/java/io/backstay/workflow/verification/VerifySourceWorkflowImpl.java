@@ -1,15 +1,15 @@
 package io.backstay.workflow.verification;
 
 import io.backstay.model.OperationKind;
-import io.backstay.model.VerifySource;
+import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.PointPlanActivities;
-import io.backstay.workflow.core.Rate;
-import io.backstay.workflow.core.SingleOperation;
+import io.backstay.workflow.core.RateParser;
+import io.backstay.workflow.core.SingleOperationRunner;
 
 /** Tells the archive to compare its newest points with the source. */
 public final class VerifySourceWorkflowImpl implements VerifySourceWorkflow {
-  private final SingleOperation operation = new SingleOperation(OperationKind.VERIFY);
+  private final SingleOperationRunner operation = new SingleOperationRunner(OperationKind.VERIFY);
 
   @Override
   public Result run(Input input) {
@@ -17,7 +17,7 @@ public final class VerifySourceWorkflowImpl implements VerifySourceWorkflow {
         input,
         PointPlanActivities.class,
         planner -> planner.planArchive(input.volume(), input.archive()),
-        plan -> new VerifySource(Rate.bytesPerSecond(input.rateLimit())),
+        plan -> new VerifySourceRequest(RateParser.parse(input.rateLimit())),
         WorkResult.SourceVerified.class,
         (plan, done) ->
             new Result(

@@ -12,5 +12,5 @@ public interface VmPlanActivities {
    * @param volume the volume of a VM's definition
    * @param storage server name; null for the one that backs up the VM
    */
-  MachinePlan planMachine(String volume, String storage);
+  VmRestorePlan planVm(String volume, String storage);
 }

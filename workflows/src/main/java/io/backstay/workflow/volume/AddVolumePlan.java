@@ -1,20 +1,20 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.GroupServers;
-import io.backstay.policy.Placement;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.policy.PlacementPolicy;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.policy.ServerResolver;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  * @param begun whether an interrupted run already wrote the record. If so, this run completes the
  *     work, but does not roll back the earlier run's changes on failure
  */
-public record AddVolumePlan(Head head, ProtectionRecord record, List<String> servers, boolean begun)
+public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers, boolean begun)
     implements Plan {
   public AddVolumePlan {
     servers = List.copyOf(servers);
@@ -40,20 +40,20 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   /**
    * The requested locations of a volume's data and its copies.
    *
-   * @param node host of the device; empty for the storage server's host
+   * @param host host of the device; empty for the storage server's host
    * @param device path; empty for a file of {@code sizeBytes} that the server creates
    * @param log settings of the log; present for a logged volume
    * @param archives server names, primary first; empty to choose automatically
    * @param copies number of archives; if fewer are named, the rest are chosen automatically
-   * @param spread a label whose value must differ for each archive; see {@link Placement}
+   * @param spread a label whose value must differ for each archive; see {@link PlacementPolicy}
    */
-  public record Wanted(
+  public record Request(
       String volume,
       VolumeKind kind,
-      Optional<String> node,
+      Optional<String> host,
       Optional<String> device,
       Optional<Long> sizeBytes,
-      Optional<WantedLog> log,
+      Optional<LogRequest> log,
       Optional<String> storage,
       List<String> archives,
       Optional<Integer> copies,
@@ -63,18 +63,18 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
    * @param path empty for a log file that the storage server creates
    * @param shipping an empty proxy list means all proxies of the group
    */
-  public record WantedLog(
+  public record LogRequest(
       Optional<String> path,
       Optional<Long> sizeBytes,
       Optional<Long> tailBytes,
-      Optional<OnLogFull> onFull,
+      Optional<LogFullPolicy> onFull,
       Optional<Integer> cutSeconds,
-      Shipping shipping) {}
+      ShippingSettings shipping) {}
 
   /** What the storage server reported about the paths. */
-  public record Found(DeviceFacts device, SourceIdentity source, Optional<DeviceFacts> log) {
-    public static Found of(Reply.DeviceFound device, Optional<DeviceFacts> log) {
-      return new Found(device.facts(), device.source(), log);
+  public record InspectedPaths(DeviceInfo device, SourceIdentity source, Optional<DeviceInfo> log) {
+    public static InspectedPaths of(Reply.DeviceFound device, Optional<DeviceInfo> log) {
+      return new InspectedPaths(device.info(), device.source(), log);
     }
   }
 
@@ -84,174 +84,177 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
    * @param archives the first is the primary
    * @param proxies in order of preference; empty for a plain volume
    */
-  public record Parties(
+  public record ServerAssignment(
       ServerRecord storage, List<ServerRecord> archives, List<ServerRecord> proxies) {
-    public Parties {
+    public ServerAssignment {
       archives = List.copyOf(archives);
       proxies = List.copyOf(proxies);
     }
 
     /** The servers that get the volume now. Proxies receive the record later, with the log. */
-    public List<String> taking() {
+    public List<String> initialServers() {
       return Stream.concat(Stream.of(storage), archives.stream()).map(ServerRecord::name).toList();
     }
   }
 
   /**
    * @param unreachable currently unreachable archives
-   * @throws RefusedException {@code bad-input}, {@code unknown-server} or {@code too-few-archives}
+   * @throws BackstayException {@code bad-input}, {@code unknown-server} or {@code too-few-archives}
    */
-  public static Parties servers(CatalogView view, Wanted wanted, Set<String> unreachable)
-      throws RefusedException {
-    GroupServers servers = new GroupServers(view);
-    if (wanted.node().isPresent()) servers.node(wanted.node());
+  public static ServerAssignment servers(CatalogView view, Request request, Set<String> unreachable)
+      throws BackstayException {
+    ServerResolver servers = new ServerResolver(view);
+    if (request.host().isPresent()) servers.resolveHost(request.host());
     ServerRecord storage =
-        servers.chosen(
-            wanted.storage(),
+        servers.select(
+            request.storage(),
             Role.STORAGE,
-            server -> wanted.node().isEmpty() || server.node().equals(wanted.node().get()),
-            wanted.node().map(node -> " on node " + node).orElse(""));
-    if (wanted.node().isPresent() && !storage.node().equals(wanted.node().get())) {
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.BAD_INPUT,
+            server -> request.host().isEmpty() || server.host().equals(request.host().get()),
+            request.host().map(host -> " on node " + host).orElse(""));
+    if (request.host().isPresent() && !storage.host().equals(request.host().get())) {
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.BAD_INPUT,
                   "storage server %s is not on %s, the host that has the device"
-                      .formatted(storage.name(), wanted.node().get()))
-              .found("%s is on %s".formatted(storage.name(), storage.node())));
+                      .formatted(storage.name(), request.host().get()))
+              .found("%s is on %s".formatted(storage.name(), storage.host())));
     }
-    return new Parties(
+    return new ServerAssignment(
         storage,
-        archives(view, wanted, storage, unreachable),
-        wanted.log().isEmpty() ? List.of() : proxies(servers, wanted.log().get().shipping()));
+        archives(view, request, storage, unreachable),
+        request.log().isEmpty() ? List.of() : proxies(servers, request.log().get().shipping()));
   }
 
   /**
    * Refuses if an archive is unreachable, because a new volume must be added to all its archives
    * immediately.
    *
-   * @param answering the reachable archives
+   * @param reachable the reachable archives
    */
-  public static void requireThere(Parties parties, Set<String> answering) throws RefusedException {
+  public static void requireReachable(ServerAssignment assignment, Set<String> reachable)
+      throws BackstayException {
     List<String> unreachable =
-        parties.archives().stream()
+        assignment.archives().stream()
             .map(ServerRecord::name)
-            .filter(archive -> !answering.contains(archive))
+            .filter(archive -> !reachable.contains(archive))
             .toList();
     if (unreachable.isEmpty()) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "%s does not answer".formatted(String.join(", ", unreachable)))
-            .attempted("add a volume on " + String.join(", ", parties.taking()))
+            .attempted("add a volume on " + String.join(", ", assignment.initialServers()))
             .next(
                 "start the server ('backstay doctor' shows how), or choose other archives"
                     + " with --archive and add this copy later with 'backstay replicate'"));
   }
 
   /** Whether archives must be chosen automatically, so that their reachability matters. */
-  public static boolean choosesArchives(CatalogView view, Wanted wanted) {
-    return wanted.copies().isPresent()
-        || wanted.archives().isEmpty() && view.servers(Role.ARCHIVE).size() > 1;
+  public static boolean choosesArchives(CatalogView view, Request request) {
+    return request.copies().isPresent()
+        || request.archives().isEmpty() && view.servers(Role.ARCHIVE).size() > 1;
   }
 
   /** The number of copies that an interrupted run chose; 1 for a new volume. */
-  private static int copiesNow(CatalogView view, Wanted wanted) {
-    ProtectionRecord existing = view.volumes().get(wanted.volume());
-    return existing == null ? 1 : existing.copies().size();
+  private static int copiesNow(CatalogView view, Request request) {
+    VolumeRecord existing = view.volumes().get(request.volume());
+    return existing == null ? 1 : existing.allArchives().size();
   }
 
   private static List<ServerRecord> archives(
-      CatalogView view, Wanted wanted, ServerRecord storage, Set<String> unreachable)
-      throws RefusedException {
-    GroupServers servers = new GroupServers(view);
-    List<ServerRecord> named = servers.allNamed(wanted.archives(), Role.ARCHIVE);
-    if (!choosesArchives(view, wanted) && named.isEmpty())
-      return List.of(servers.chosen(Optional.empty(), Role.ARCHIVE, _ -> true, ""));
-    int copies = wanted.copies().orElse(named.isEmpty() ? copiesNow(view, wanted) : named.size());
-    return Placement.of(view)
+      CatalogView view, Request request, ServerRecord storage, Set<String> unreachable)
+      throws BackstayException {
+    ServerResolver servers = new ServerResolver(view);
+    List<ServerRecord> named = servers.byNames(request.archives(), Role.ARCHIVE);
+    if (!choosesArchives(view, request) && named.isEmpty())
+      return List.of(servers.select(Optional.empty(), Role.ARCHIVE, _ -> true, ""));
+    int copies = request.copies().orElse(named.isEmpty() ? copiesNow(view, request) : named.size());
+    return PlacementPolicy.of(view)
         .without(unreachable)
-        .choose(wanted.volume(), storage, named, copies, wanted.spread());
+        .choose(request.volume(), storage, named, copies, request.spread());
   }
 
-  private static List<ServerRecord> proxies(GroupServers servers, Shipping shipping)
-      throws RefusedException {
+  private static List<ServerRecord> proxies(ServerResolver servers, ShippingSettings shipping)
+      throws BackstayException {
     return shipping.proxies().isEmpty()
         ? servers.all(Role.PROXY)
-        : servers.allNamed(shipping.proxies(), Role.PROXY);
+        : servers.byNames(shipping.proxies(), Role.PROXY);
   }
 
   /**
-   * @param found what the storage server reported about the paths
-   * @param knowing names of the servers that already know the volume from another run
-   * @throws RefusedException {@code not-found}, {@code bad-input} or {@code already-exists}
+   * @param inspectedPaths what the storage server reported about the paths
+   * @param serversWithVolume names of the servers that already know the volume from another run
+   * @throws BackstayException {@code not-found}, {@code bad-input} or {@code already-exists}
    */
   public static AddVolumePlan choose(
       Head head,
-      Wanted wanted,
-      Parties parties,
-      Found found,
-      Optional<ProtectionRecord> existing,
-      Set<String> knowing)
-      throws RefusedException {
+      Request request,
+      ServerAssignment assignment,
+      InspectedPaths inspectedPaths,
+      Optional<VolumeRecord> existing,
+      Set<String> serversWithVolume)
+      throws BackstayException {
     if (existing.isPresent()) existing.get().requireActive();
-    ProtectionRecord record = record(wanted, parties, found);
-    if (existing.isPresent() && !isAskedFor(wanted, record, existing.get())) {
+    VolumeRecord record = record(request, assignment, inspectedPaths);
+    if (existing.isPresent() && !matchesRequest(request, record, existing.get())) {
       throw alreadyExists(existing.get());
     }
     List<String> missing =
-        parties.taking().stream()
-            .filter(server -> existing.isEmpty() || !knowing.contains(server))
+        assignment.initialServers().stream()
+            .filter(server -> existing.isEmpty() || !serversWithVolume.contains(server))
             .toList();
     if (missing.isEmpty()) throw alreadyExists(existing.orElseThrow());
     return new AddVolumePlan(head, existing.orElse(record), missing, existing.isPresent());
   }
 
-  private static long size(Wanted wanted, Parties parties, DeviceFacts facts)
-      throws RefusedException {
-    String where = parties.storage().node() + ":" + facts.path();
-    if (wanted.device().isEmpty()) return wanted.sizeBytes().orElseThrow();
-    if (facts.kind() == DeviceFacts.Kind.ABSENT) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "nothing exists at " + where)
-              .attempted("protect %s as %s".formatted(where, wanted.volume()))
+  private static long size(Request request, ServerAssignment assignment, DeviceInfo info)
+      throws BackstayException {
+    String where = assignment.storage().host() + ":" + info.path();
+    if (request.device().isEmpty()) return request.sizeBytes().orElseThrow();
+    if (info.kind() == DeviceInfo.Kind.ABSENT) {
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "nothing exists at " + where)
+              .attempted("protect %s as %s".formatted(where, request.volume()))
               .next("specify the path of a file or block device on the storage server's host"));
     }
-    if (facts.sizeBytes() <= 0 || facts.sizeBytes() % SizeChange.SECTOR_BYTES != 0) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "the size of a volume must be a multiple of 512 bytes")
-              .attempted("protect %s as %s".formatted(where, wanted.volume()))
-              .found("%d bytes".formatted(facts.sizeBytes()))
+    if (info.sizeBytes() <= 0 || info.sizeBytes() % SizeChange.SECTOR_BYTES != 0) {
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "the size of a volume must be a multiple of 512 bytes")
+              .attempted("protect %s as %s".formatted(where, request.volume()))
+              .found("%d bytes".formatted(info.sizeBytes()))
               .next(
-                  facts.sizeBytes() <= 0
+                  info.sizeBytes() <= 0
                       ? "specify a file or block device that is not empty"
-                      : "pad the file with zeroes: truncate -s %512 " + facts.path()));
+                      : "pad the file with zeroes: truncate -s %512 " + info.path()));
     }
-    return facts.sizeBytes();
+    return info.sizeBytes();
   }
 
-  private static ProtectionRecord record(Wanted wanted, Parties parties, Found found)
-      throws RefusedException {
-    long sizeBytes = size(wanted, parties, found.device());
-    Optional<LogPlan> log =
-        wanted.log().isEmpty()
+  private static VolumeRecord record(
+      Request request, ServerAssignment assignment, InspectedPaths inspectedPaths)
+      throws BackstayException {
+    long sizeBytes = size(request, assignment, inspectedPaths.device());
+    Optional<WriteLogConfig> log =
+        request.log().isEmpty()
             ? Optional.empty()
-            : Optional.of(LogSizes.plan(wanted.log().get(), found.log().orElseThrow(), sizeBytes));
-    List<String> copies = parties.archives().stream().map(ServerRecord::name).toList();
+            : Optional.of(
+                LogSizes.plan(request.log().get(), inspectedPaths.log().orElseThrow(), sizeBytes));
+    List<String> copies = assignment.archives().stream().map(ServerRecord::name).toList();
     // Each backup of a plain volume goes to the primary archive, and is replicated from there to
     // the others.
     int archives = log.isPresent() ? copies.size() : 1;
-    return new ProtectionRecord(
+    return new VolumeRecord(
         1,
-        wanted.volume(),
-        wanted.kind(),
+        request.volume(),
+        request.kind(),
         sizeBytes,
-        found.device().path(),
-        parties.storage().name(),
+        inspectedPaths.device().path(),
+        assignment.storage().name(),
         copies.subList(0, archives),
         copies.getFirst(),
         log,
-        wanted.log().map(value -> shipping(value.shipping(), parties)),
-        found.source(),
+        request.log().map(value -> shipping(value.shipping(), assignment)),
+        inspectedPaths.source(),
         copies.subList(archives, copies.size()),
         List.of(),
         Optional.empty(),
@@ -261,9 +264,9 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
         Optional.empty());
   }
 
-  private static Shipping shipping(Shipping wanted, Parties parties) {
-    return new Shipping(
-        parties.proxies().stream().map(ServerRecord::name).toList(),
+  private static ShippingSettings shipping(ShippingSettings wanted, ServerAssignment assignment) {
+    return new ShippingSettings(
+        assignment.proxies().stream().map(ServerRecord::name).toList(),
         wanted.releaseOn(),
         wanted.compression(),
         wanted.bytesPerSecondMax(),
@@ -274,34 +277,34 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
    * Whether an interrupted run had the same input, so that this run can complete its work. Proxies
    * are ignored unless the user named them, because the group's proxies may have changed since.
    */
-  private static boolean isAskedFor(
-      Wanted wanted, ProtectionRecord record, ProtectionRecord existing) {
+  private static boolean matchesRequest(
+      Request request, VolumeRecord record, VolumeRecord existing) {
     boolean proxiesNamed =
-        wanted.log().stream().anyMatch(log -> !log.shipping().proxies().isEmpty());
+        request.log().stream().anyMatch(log -> !log.shipping().proxies().isEmpty());
     return existing.kind() == record.kind()
         && (!proxiesNamed || proxies(existing).equals(proxies(record)))
         && existing.device().equals(record.device())
         && existing.storage().equals(record.storage())
-        && existing.copies().equals(record.copies())
-        && existing.log().map(LogPlan::path).equals(record.log().map(LogPlan::path));
+        && existing.allArchives().equals(record.allArchives())
+        && existing.log().map(WriteLogConfig::path).equals(record.log().map(WriteLogConfig::path));
   }
 
-  private static List<String> proxies(ProtectionRecord record) {
-    return record.shipping().map(Shipping::proxies).orElse(List.of());
+  private static List<String> proxies(VolumeRecord record) {
+    return record.shipping().map(ShippingSettings::proxies).orElse(List.of());
   }
 
-  private static RefusedException alreadyExists(ProtectionRecord existing) {
-    return new RefusedException(
-        Refusal.of(
-                RefusalCode.ALREADY_EXISTS,
+  private static BackstayException alreadyExists(VolumeRecord existing) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.ALREADY_EXISTS,
                 "a volume '%s' already exists".formatted(existing.volume()))
             .found(
                 "%s, %s on %s, archives %s"
                     .formatted(
-                        existing.kind().word(),
+                        existing.kind().externalName(),
                         existing.device(),
                         existing.storage(),
-                        String.join(", ", existing.copies())))
+                        String.join(", ", existing.allArchives())))
             .next(
                 "choose another name; backstay volume show %s shows the existing volume"
                     .formatted(existing.volume())));
@@ -318,13 +321,13 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   }
 
   @Override
-  public String words() {
+  public String description() {
     List<String> proxies = proxies(record);
     return "protect %s of %s (%s) on %s%s"
         .formatted(
-            Plan.bytes(record.sizeBytes()),
+            Plan.formatBytes(record.sizeBytes()),
             record.device(),
-            record.kind().word(),
+            record.kind().externalName(),
             String.join(", ", servers),
             proxies.isEmpty() ? "" : ", sending its log through " + String.join(", ", proxies));
   }

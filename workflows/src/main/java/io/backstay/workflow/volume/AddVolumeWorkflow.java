@@ -1,19 +1,19 @@
 package io.backstay.workflow.volume;
 
 import io.backstay.model.Compression;
-import io.backstay.model.LogPlan;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Names;
-import io.backstay.model.OnLogFull;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.wlog.LogLayout;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.DurationParser;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.Span;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Duration;
@@ -44,12 +44,12 @@ public interface AddVolumeWorkflow {
    * @param releaseOn servers that must have stored the log before the storage server discards it:
    *     "proxy" (default if null) or "archive"
    * @param compression compression of the diffs: "snappy" (default if null), "zstd:3" and so on
-   * @param rateLimit maximum rate of the log to the proxy, see {@link Rate}; null for none
+   * @param rateLimit maximum rate of the log to the proxy, see {@link RateParser}; null for none
    * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; null for none
-   * @param cutInterval time between cuts in whole seconds, see {@link Span}; null for 5 s
+   * @param cutInterval time between cuts in whole seconds, see {@link DurationParser}; null for 5 s
    * @param copies number of archives that store the volume; any that are not named are chosen
    *     automatically
-   * @param spread "node", or a label such as "rack" or "datacenter", whose value must differ for
+   * @param spread "host", or a label such as "rack" or "datacenter", whose value must differ for
    *     each archive (rule R7); null for no constraint
    */
   record Input(
@@ -62,10 +62,10 @@ public interface AddVolumeWorkflow {
       String log,
       Long logBytes,
       Long tailBytes,
-      OnLogFull onLogFull,
+      LogFullPolicy onLogFull,
       List<String> archives,
       List<String> proxies,
-      ReleaseOn releaseOn,
+      LogReleasePolicy releaseOn,
       Compression compression,
       String rateLimit,
       String diffRateLimit,
@@ -83,10 +83,10 @@ public interface AddVolumeWorkflow {
     }
 
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       Objects.requireNonNull(kind, "'kind' is missing: specify \"plain\" or \"logged\"");
       if (kind == VolumeKind.PLAIN) {
-        Place.parse("device", device);
+        HostPath.parse("device", device);
         if (Stream.of(
                 sizeBytes,
                 log,
@@ -103,14 +103,14 @@ public interface AddVolumeWorkflow {
           throw new IllegalArgumentException(
               "a plain volume requires a device and does not accept a size or log settings");
       } else {
-        if (device != null) Place.parse("device", device);
+        if (device != null) HostPath.parse("device", device);
         checkSize(device, sizeBytes);
-        Rate.bytesPerSecond(rateLimit);
-        Rate.bytesPerSecond(diffRateLimit);
+        RateParser.parse(rateLimit);
+        RateParser.parse(diffRateLimit);
         cutSeconds(cutInterval);
       }
-      if (storage != null) Names.require("server", storage);
-      if (archive != null) Names.require("server", archive);
+      if (storage != null) Names.requireValid("server", storage);
+      if (archive != null) Names.requireValid("server", archive);
       if (archive != null && archives != null)
         throw new IllegalArgumentException("specify \"archives\" or \"archive\", not both");
       archives = names("archives", archives);
@@ -125,14 +125,14 @@ public interface AddVolumeWorkflow {
             "\"copies\" must be a number from %d to %d, not %d"
                 .formatted(Math.max(1, named), COPIES_MAX, copies));
       if (spread == null) return;
-      Names.require("label", spread);
+      Names.requireValid("label", spread);
       if (Objects.requireNonNullElse(copies, named) < 2)
         throw new IllegalArgumentException("\"spread\" requires at least 2 copies");
     }
 
     static List<String> names(String field, List<String> servers) {
       if (servers == null) return null;
-      servers.forEach(server -> Names.require("server", server));
+      servers.forEach(server -> Names.requireValid("server", server));
       if (servers.isEmpty() || servers.stream().distinct().count() != servers.size())
         throw new IllegalArgumentException(
             "\"%s\" must be a list of distinct servers, not %s".formatted(field, servers));
@@ -141,13 +141,13 @@ public interface AddVolumeWorkflow {
 
     static Optional<Integer> cutSeconds(String cutInterval) {
       if (cutInterval == null) return Optional.empty();
-      Duration interval = Span.parse(cutInterval);
+      Duration interval = DurationParser.parse(cutInterval);
       if (interval.toNanosPart() != 0
           || interval.toSeconds() < 1
-          || interval.toSeconds() > LogPlan.CUT_SECONDS_MAX)
+          || interval.toSeconds() > WriteLogConfig.CUT_SECONDS_MAX)
         throw new IllegalArgumentException(
             "the cut interval must be a whole number of seconds from 1 to %d, not %s"
-                .formatted(LogPlan.CUT_SECONDS_MAX, cutInterval));
+                .formatted(WriteLogConfig.CUT_SECONDS_MAX, cutInterval));
       return Optional.of((int) interval.toSeconds());
     }
 
@@ -165,29 +165,30 @@ public interface AddVolumeWorkflow {
                 .formatted(LogLayout.LOG_BLOCK, nextSize(sizeBytes), sizeBytes));
     }
 
-    public AddVolumePlan.Wanted wanted() {
-      Optional<Place> place = Optional.ofNullable(device).map(it -> Place.parse("device", it));
-      Optional<AddVolumePlan.WantedLog> wantedLog =
+    public AddVolumePlan.Request toRequest() {
+      Optional<HostPath> place =
+          Optional.ofNullable(device).map(it -> HostPath.parse("device", it));
+      Optional<AddVolumePlan.LogRequest> wantedLog =
           kind == VolumeKind.PLAIN
               ? Optional.empty()
               : Optional.of(
-                  new AddVolumePlan.WantedLog(
+                  new AddVolumePlan.LogRequest(
                       Optional.ofNullable(log),
                       Optional.ofNullable(logBytes),
                       Optional.ofNullable(tailBytes),
                       Optional.ofNullable(onLogFull),
                       cutSeconds(cutInterval),
-                      new Shipping(
+                      new ShippingSettings(
                           Objects.requireNonNullElse(proxies, List.of()),
                           releaseOn,
                           compression,
-                          Rate.bytesPerSecond(rateLimit),
-                          Rate.bytesPerSecond(diffRateLimit))));
-      return new AddVolumePlan.Wanted(
+                          RateParser.parse(rateLimit),
+                          RateParser.parse(diffRateLimit))));
+      return new AddVolumePlan.Request(
           volume,
           kind,
-          place.flatMap(Place::node),
-          place.map(Place::path),
+          place.flatMap(HostPath::host),
+          place.map(HostPath::path),
           Optional.ofNullable(sizeBytes),
           wantedLog,
           Optional.ofNullable(storage),
@@ -197,18 +198,18 @@ public interface AddVolumeWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.ADD_VOLUME;
     }
 
     @Override
     public String summary() {
       String what = device == null ? sizeBytes + " bytes" : device;
-      return "add volume %s, %s, %s".formatted(volume, kind.word(), what);
+      return "add volume %s, %s, %s".formatted(volume, kind.externalName(), what);
     }
 
     /** The name of the step that adds the volume to the given server. */
-    public static String step(String server) {
+    public static String stepName(String server) {
       return "add-volume/" + server;
     }
   }
@@ -225,15 +226,15 @@ public interface AddVolumeWorkflow {
       String storage,
       List<String> archives,
       List<String> proxies) {
-    static Result of(ProtectionRecord record) {
+    static Result of(VolumeRecord record) {
       return new Result(
           record.volume(),
           record.kind(),
           record.sizeBytes(),
           record.device(),
           record.storage(),
-          record.copies(),
-          record.shipping().map(Shipping::proxies).orElse(List.of()));
+          record.allArchives(),
+          record.shipping().map(ShippingSettings::proxies).orElse(List.of()));
     }
   }
 

@@ -1,11 +1,11 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.activity.ReservationActivities;
 import io.backstay.model.*;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
@@ -24,61 +24,62 @@ import java.util.Optional;
 public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.ADD_VOLUME);
 
-  private final List<Order> taken = new ArrayList<>();
+  private final List<OperationRequest> taken = new ArrayList<>();
 
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    ProtectionRecord record = steps.reserved(epoch -> add(input, epoch));
-    steps.notes().over();
+    VolumeRecord record = steps.withReservation(epoch -> add(input, epoch));
+    steps.progressLog().finish();
     return Result.of(record);
   }
 
-  private ProtectionRecord add(Input input, long epoch) {
+  private VolumeRecord add(Input input, long epoch) {
     AddVolumePlan plan =
         steps.plan(
             VolumePlanActivities.class,
-            planner -> planner.planAddVolume(input, steps.originalRun()));
+            planner -> planner.planAddVolume(input, steps.originalRunId()));
     try {
       register(plan, epoch);
     } catch (TemporalFailure e) {
-      if (!plan.begun() && !RunSteps.isSuperseded(e)) undo(plan, epoch);
+      if (!plan.begun() && !RunSteps.isSuperseded(e)) rollBack(plan, epoch);
       throw e;
     }
     return plan.record();
   }
 
   private void register(AddVolumePlan plan, long epoch) {
-    Signed signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
     for (String server : plan.servers()) {
-      Order order = steps.order(server, Input.step(server), epoch, new Work.AddVolume(signed));
-      String doing = "adding %s at %s".formatted(plan.volume(), server);
-      taken.add(order);
+      OperationRequest request =
+          steps.newRequest(server, Input.stepName(server), epoch, new Work.AddVolume(signed));
+      String description = "adding %s at %s".formatted(plan.volume(), server);
+      taken.add(request);
       try {
-        steps.carryOut(order, doing, WorkResult.VolumeAdded.class);
+        steps.execute(request, description, WorkResult.VolumeAdded.class);
       } catch (ApplicationFailure refused) {
-        taken.remove(order); // The server has another volume with that name.
+        taken.remove(request); // The server has another volume with that name.
         throw refused;
       }
     }
   }
 
   /** The rollback loses no data, because no server clears points without a grant. */
-  private void undo(AddVolumePlan plan, long epoch) {
+  private void rollBack(AddVolumePlan plan, long epoch) {
     steps.runDetached(() -> {
-      for (Order order : taken.reversed()) forget(plan, order.server(), epoch);
-      steps.send(
+      for (OperationRequest request : taken.reversed()) forget(plan, request.server(), epoch);
+      steps.callVoid(
           ReservationActivities.class,
           "undo: remove the record",
-          catalog -> catalog.removeProtection(epoch, plan.volume()));
+          catalog -> catalog.removeVolumeRecord(epoch, plan.volume()));
     });
   }
 
   private void forget(AddVolumePlan plan, String server, long epoch) {
     var work = new Work.ClearVolume(Optional.empty());
-    Order order = steps.order(server, "undo-add-volume/" + server, epoch, work);
+    OperationRequest request = steps.newRequest(server, "undo-add-volume/" + server, epoch, work);
     try {
-      steps.carryOut(order, "undo: forgetting at " + server, WorkResult.VolumeCleared.class);
+      steps.execute(request, "undo: forgetting at " + server, WorkResult.VolumeCleared.class);
     } catch (ApplicationFailure e) {
       Workflow.getLogger(AddVolumeWorkflowImpl.class)
           .warn("{} keeps {}: {}", server, plan.volume(), e.getMessage());

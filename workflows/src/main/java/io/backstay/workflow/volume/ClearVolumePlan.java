@@ -1,11 +1,11 @@
 package io.backstay.workflow.volume;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import java.time.Instant;
 import java.util.List;
@@ -28,39 +28,41 @@ public record ClearVolumePlan(
     String volume,
     String storage,
     List<String> servers,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ProtectionRecord> retired)
-    implements Plan.Kept {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<VolumeRecord> retired)
+    implements Plan.Persistent {
   public ClearVolumePlan {
     servers = List.copyOf(servers);
   }
 
   /**
-   * @param knowing names of the archives and storage servers that know the volume, and of all
-   *     proxies in the group
+   * @param serversWithVolume names of the archives and storage servers that know the volume, and of
+   *     all proxies in the group
    * @param left former archives of the volume that still have a copy
-   * @throws RefusedException {@code wrong-state} if a standby serves the volume
+   * @throws BackstayException {@code wrong-state} if a standby serves the volume
    */
   public static ClearVolumePlan choose(
-      Head head, ProtectionRecord record, Set<String> knowing, List<String> left)
-      throws RefusedException {
-    if (Names.isSetAside(record.volume()))
+      Head head, VolumeRecord record, Set<String> serversWithVolume, List<String> left)
+      throws BackstayException {
+    if (Names.isQuarantined(record.volume()))
       return new ClearVolumePlan(
           head,
           record.volume(),
           record.storage(),
-          Stream.concat(left.stream(), record.copies().stream().filter(knowing::contains)).toList(),
+          Stream.concat(
+                  left.stream(), record.allArchives().stream().filter(serversWithVolume::contains))
+              .toList(),
           Optional.empty());
-    requireAlone(record);
+    requireNoStandby(record);
     Stream<String> known =
         Stream.concat(
             left.stream(),
-            Stream.concat(record.copies().stream(), Stream.of(record.storage()))
-                .filter(knowing::contains));
+            Stream.concat(record.allArchives().stream(), Stream.of(record.storage()))
+                .filter(serversWithVolume::contains));
     Stream<String> proxies =
         record.shipping().stream()
             .flatMap(shipping -> shipping.allProxies().stream())
             // A retired volume does not keep its proxies from leaving the group.
-            .filter(proxy -> record.retired().isEmpty() || knowing.contains(proxy));
+            .filter(proxy -> record.retired().isEmpty() || serversWithVolume.contains(proxy));
     return new ClearVolumePlan(
         head,
         record.volume(),
@@ -72,34 +74,33 @@ public record ClearVolumePlan(
   /**
    * Plans to retire a volume. Its proxies still deliver the changes that they hold.
    *
-   * @param knowing names of the servers that know the volume
-   * @throws RefusedException see {@link #requireRetirable}
+   * @param serversWithVolume names of the servers that know the volume
+   * @throws BackstayException see {@link #requireRetirable}
    */
   public static ClearVolumePlan retire(
-      Head head, ProtectionRecord record, Set<String> knowing, Instant now)
-      throws RefusedException {
+      Head head, VolumeRecord record, Set<String> serversWithVolume, Instant now)
+      throws BackstayException {
     requireRetirable(record);
     return new ClearVolumePlan(
         head,
         record.volume(),
         record.storage(),
-        record.storages().stream().filter(knowing::contains).toList(),
-        Optional.of(record.retired().isPresent() ? record : record.retiredAt(now)));
+        record.storages().stream().filter(serversWithVolume::contains).toList(),
+        Optional.of(record.retired().isPresent() ? record : record.asRetired(now)));
   }
 
   /**
-   * @throws RefusedException {@code unsupported} for a part of a virtual machine or a quarantined
+   * @throws BackstayException {@code unsupported} for a part of a virtual machine or a quarantined
    *     copy, or {@code wrong-state} while a standby serves the volume
    */
-  public static void requireRetirable(ProtectionRecord record) throws RefusedException {
-    requireAlone(record);
-    if (Names.isSetAside(record.volume()))
-      throw new RefusedException(
-          RefusalCode.UNSUPPORTED,
-          "%s is only a copy, and has no source".formatted(record.volume()));
-    if (record.source().machine().isPresent())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
+  public static void requireRetirable(VolumeRecord record) throws BackstayException {
+    requireNoStandby(record);
+    if (Names.isQuarantined(record.volume()))
+      throw new BackstayException(
+          ErrorCode.UNSUPPORTED, "%s is only a copy, and has no source".formatted(record.volume()));
+    if (record.source().vmId().isPresent())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
               .next("to stop its backups and keep its points, see: backstay vm remove --help"));
   }
 
@@ -107,13 +108,13 @@ public record ClearVolumePlan(
    * Refuses if there is a standby. The standby must first be removed with a separate command, which
    * prints where its data is.
    *
-   * @throws RefusedException {@code wrong-state} while a standby serves the volume
+   * @throws BackstayException {@code wrong-state} while a standby serves the volume
    */
-  public static void requireAlone(ProtectionRecord record) throws RefusedException {
+  public static void requireNoStandby(VolumeRecord record) throws BackstayException {
     if (record.standbys().isEmpty()) return;
     String standby = record.standbys().getFirst().storage();
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the volume has a standby")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume has a standby")
             .attempted("clear " + record.volume())
             .found("%s serves it, too".formatted(standby))
             .next(
@@ -127,10 +128,10 @@ public record ClearVolumePlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     if (retired.isPresent())
       return "release the source of %s on %s, and keep its points".formatted(volume, storage);
-    if (Names.isSetAside(volume))
+    if (Names.isQuarantined(volume))
       return "delete %s at %s".formatted(volume, String.join(", ", servers));
     return servers.isEmpty()
         ? "%s no longer exists on any server: remove its record".formatted(volume)

@@ -30,7 +30,7 @@ public interface ClearVolumeWorkflow {
    */
   record Input(String volume, Boolean deleteData, Boolean keepPoints) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (Boolean.FALSE.equals(deleteData)) deleteData = null;
       if (Boolean.FALSE.equals(keepPoints)) keepPoints = null;
       if (keepPoints != null && deleteData != null)
@@ -43,7 +43,7 @@ public interface ClearVolumeWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.CLEAR_VOLUME;
     }
 

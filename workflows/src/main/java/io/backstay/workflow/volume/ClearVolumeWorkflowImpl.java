@@ -1,10 +1,10 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.activity.ReservationActivities;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
 import java.time.Instant;
@@ -22,8 +22,8 @@ public final class ClearVolumeWorkflowImpl implements ClearVolumeWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     steps.awaitGrant();
-    Result result = steps.reserved(epoch -> clear(input, epoch));
-    steps.notes().over();
+    Result result = steps.withReservation(epoch -> clear(input, epoch));
+    steps.progressLog().finish();
     return result;
   }
 
@@ -35,27 +35,29 @@ public final class ClearVolumeWorkflowImpl implements ClearVolumeWorkflow {
     long points = 0;
     long bytes = 0;
     for (String server : plan.servers()) {
-      Order order = steps.order(server, "clear-volume/" + server, epoch, input.work());
-      String doing = "clearing %s at %s".formatted(plan.volume(), server);
-      var cleared = steps.carryOut(order, doing, WorkResult.VolumeCleared.class);
+      OperationRequest request =
+          steps.newRequest(server, "clear-volume/" + server, epoch, input.work());
+      String description = "clearing %s at %s".formatted(plan.volume(), server);
+      var cleared = steps.execute(request, description, WorkResult.VolumeCleared.class);
       points += cleared.pointsDestroyed();
       bytes += cleared.bytesFreed();
       data = data.or(cleared::data);
       until = until.or(cleared::recoverableUntil);
     }
-    if (Names.isSetAside(plan.volume()))
+    if (Names.isQuarantined(plan.volume()))
       return new Result(plan.volume(), points, bytes, null, null);
     if (plan.retired().isPresent()) {
-      Signed signed = steps.writeRecord(epoch, plan.retired().get());
-      for (String archive : plan.retired().get().copies()) steps.tell(archive, epoch, signed);
+      SignedContent signed = steps.writeRecord(epoch, plan.retired().get());
+      for (String archive : plan.retired().get().allArchives())
+        steps.sendRecord(archive, epoch, signed);
       return new Result(plan.volume(), 0, 0, data.orElse(null), null);
     }
     String removing = "remove the record of " + plan.volume();
-    steps.notes().at(removing);
-    steps.send(
+    steps.progressLog().beginStep(removing);
+    steps.callVoid(
         ReservationActivities.class,
         removing,
-        catalog -> catalog.removeProtection(epoch, plan.volume()));
+        catalog -> catalog.removeVolumeRecord(epoch, plan.volume()));
     return new Result(plan.volume(), points, bytes, data.orElse(null), until.orElse(null));
   }
 }

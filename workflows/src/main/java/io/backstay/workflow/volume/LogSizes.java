@@ -1,12 +1,12 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 
 /** The default sizes of a log and its tail. */
 final class LogSizes {
@@ -38,14 +38,14 @@ final class LogSizes {
    * Sizes the log: by default an eighth of the volume, between 512 MiB and 8 GiB. An existing log
    * device keeps its size.
    *
-   * @throws RefusedException {@code bad-input}
+   * @throws BackstayException {@code bad-input}
    */
-  static LogPlan plan(AddVolumePlan.WantedLog wanted, DeviceFacts found, long volumeBytes)
-      throws RefusedException {
+  static WriteLogConfig plan(AddVolumePlan.LogRequest wanted, DeviceInfo found, long volumeBytes)
+      throws BackstayException {
     long eighth = volumeBytes / 8 / MIB * MIB;
     long tail = wanted.tailBytes().orElse(Math.clamp(eighth, TAIL_BYTES_MIN, TAIL_BYTES));
     if (tail % MIB != 0 || tail < TAIL_BYTES_MIN || tail > TAIL_BYTES_MAX) {
-      throw refused(
+      throw error(
           "the tail size must be a whole number of MiB, from 8 MiB to 1 GiB",
           "%d bytes".formatted(tail),
           "specify a different --tail-size, such as 64M");
@@ -59,20 +59,21 @@ final class LogSizes {
             : wanted.sizeBytes().orElse(Math.max(usual, (TAILS + 1) * tail));
     if (log < least) {
       String larger = found.sizeBytes() > 0 ? "a larger log device" : "a larger --log-size";
-      throw refused(
-          "the log is too small for a tail of " + Plan.bytes(tail),
-          "%s at %s".formatted(Plan.bytes(log), found.path()),
+      throw error(
+          "the log is too small for a tail of " + Plan.formatBytes(tail),
+          "%s at %s".formatted(Plan.formatBytes(log), found.path()),
           "give %s, %dM at least".formatted(larger, least / MIB));
     }
-    return new LogPlan(
+    return new WriteLogConfig(
         found.path(),
         log,
         tail,
-        wanted.onFull().orElse(OnLogFull.OVERFLOW),
-        wanted.cutSeconds().orElse(LogPlan.CUT_SECONDS));
+        wanted.onFull().orElse(LogFullPolicy.OVERFLOW),
+        wanted.cutSeconds().orElse(WriteLogConfig.CUT_SECONDS));
   }
 
-  private static RefusedException refused(String message, String found, String next) {
-    return new RefusedException(Refusal.of(RefusalCode.BAD_INPUT, message).found(found).next(next));
+  private static BackstayException error(String message, String found, String next) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, message).found(found).next(next));
   }
 }

@@ -1,13 +1,13 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wlog.LogLayout;
@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * @param servers servers that do not use the new record yet; empty if the volume already has the
  *     new size everywhere
  */
-public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, List<String> servers)
+public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<String> servers)
     implements Plan {
 
   /** States in which a storage server can enlarge a volume. */
@@ -41,35 +41,43 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
   /**
    * The current state.
    *
-   * @param given the volume's device, if the user provided it; empty for a file that the storage
-   *     server created, because such a file grows with the volume
-   * @param at the volume's facts by server; servers that do not know the volume are omitted
+   * @param userDevice the volume's device, if the user provided it; empty for a file that the
+   *     storage server created, because such a file grows with the volume
+   * @param infoByServer the volume's facts by server; servers that do not know the volume are
+   *     omitted
    */
-  public record Found(Optional<DeviceFacts> given, Map<String, Reply.VolumeFacts> at) {}
+  public record CurrentState(
+      Optional<DeviceInfo> userDevice, Map<String, Reply.VolumeInfo> infoByServer) {}
 
   /**
    * @param record from the catalog
-   * @throws RefusedException {@code bad-input}, {@code would-shrink}, {@code too-small}, {@code
+   * @throws BackstayException {@code bad-input}, {@code would-shrink}, {@code too-small}, {@code
    *     wrong-state} or {@code starting}
    */
-  public static ResizePlan choose(Head head, ProtectionRecord record, long sizeBytes, Found found)
-      throws RefusedException {
+  public static ResizePlan choose(
+      Head head, VolumeRecord record, long sizeBytes, CurrentState currentState)
+      throws BackstayException {
     List<String> all =
-        Stream.concat(record.copies().stream(), record.storages().reversed().stream()).toList();
-    requireBlocks(record, sizeBytes);
-    for (String server : all) requireThere(record, server, found.at().get(server), sizeBytes);
-    Reply.VolumeFacts source = found.at().get(record.storage());
+        Stream.concat(record.allArchives().stream(), record.storages().reversed().stream())
+            .toList();
+    requireAligned(record, sizeBytes);
+    for (String server : all)
+      requirePresent(record, server, currentState.infoByServer().get(server), sizeBytes);
+    Reply.VolumeInfo source = currentState.infoByServer().get(record.storage());
     SizeChange change = new SizeChange(record.volume(), source.sizeBytes(), sizeBytes);
-    change.requireGrowth();
-    if (found.given().isPresent())
-      change.requireRoom(found.given().get().path(), found.given().get().sizeBytes());
+    change.requireNoShrink();
+    if (currentState.userDevice().isPresent())
+      change.requireSpace(
+          currentState.userDevice().get().path(), currentState.userDevice().get().sizeBytes());
     requireServed(record, source, change);
-    ProtectionRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
+    VolumeRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
     return new ResizePlan(
         head,
         next,
         source.sizeBytes(),
-        all.stream().filter(server -> !goesBy(next, found.at().get(server))).toList());
+        all.stream()
+            .filter(server -> !hasApplied(next, currentState.infoByServer().get(server)))
+            .toList());
   }
 
   /**
@@ -80,20 +88,20 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
    * @param source the file or device at the path of the source
    * @return empty if the size is unchanged, or if an operator has to check the source
    */
-  public static Optional<ResizePlan> following(
+  public static Optional<ResizePlan> forGrownSource(
       Head head,
-      ProtectionRecord record,
+      VolumeRecord record,
       List<String> servers,
       Reply.DeviceFound source,
-      Map<String, Reply.VolumeFacts> at) {
-    long sizeBytes = source.facts().sizeBytes();
+      Map<String, Reply.VolumeInfo> at) {
+    long sizeBytes = source.info().sizeBytes();
     boolean isLonger =
-        source.facts().kind() == DeviceFacts.Kind.FILE
-            && record.source().isSame(source.source())
+        source.info().kind() == DeviceInfo.Kind.FILE
+            && record.source().matches(source.source())
             && sizeBytes >= record.sizeBytes()
             && sizeBytes % SizeChange.SECTOR_BYTES == 0;
     if (!isLonger || !at.keySet().containsAll(servers)) return Optional.empty();
-    ProtectionRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
+    VolumeRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
     List<String> behind =
         servers.stream().filter(server -> at.get(server).sizeBytes() != sizeBytes).toList();
     long former = at.get(record.storage()).sizeBytes();
@@ -102,16 +110,15 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
         : Optional.of(new ResizePlan(head, next, former, behind));
   }
 
-  private static boolean goesBy(ProtectionRecord record, Reply.VolumeFacts facts) {
-    return facts.recordVersion() == record.version() && facts.sizeBytes() == record.sizeBytes();
+  private static boolean hasApplied(VolumeRecord record, Reply.VolumeInfo info) {
+    return info.recordVersion() == record.version() && info.sizeBytes() == record.sizeBytes();
   }
 
-  private static void requireBlocks(ProtectionRecord record, long sizeBytes)
-      throws RefusedException {
+  private static void requireAligned(VolumeRecord record, long sizeBytes) throws BackstayException {
     if (record.kind() != VolumeKind.LOGGED || sizeBytes % LogLayout.LOG_BLOCK == 0) return;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.BAD_INPUT,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT,
                 "the size of a logged volume must be a multiple of " + LogLayout.LOG_BLOCK)
             .attempted(new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted())
             .found("%d bytes".formatted(sizeBytes))
@@ -120,34 +127,33 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
                     .formatted((sizeBytes / LogLayout.LOG_BLOCK + 1) * LogLayout.LOG_BLOCK)));
   }
 
-  private static void requireThere(
-      ProtectionRecord record, String server, Reply.VolumeFacts facts, long sizeBytes)
-      throws RefusedException {
-    if (facts != null) return;
-    throw Plan.notAdded(
+  private static void requirePresent(
+      VolumeRecord record, String server, Reply.VolumeInfo info, long sizeBytes)
+      throws BackstayException {
+    if (info != null) return;
+    throw Plan.notAddedError(
         server, new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted());
   }
 
   /** A volume can grow only while it is served. Checked before the archives are notified. */
-  private static void requireServed(
-      ProtectionRecord record, Reply.VolumeFacts source, SizeChange change)
-      throws RefusedException {
+  private static void requireServed(VolumeRecord record, Reply.VolumeInfo source, SizeChange change)
+      throws BackstayException {
     boolean logged = record.kind() == VolumeKind.LOGGED;
     if (READY.contains(source.state()) && (!logged || source.log().isPresent())) return;
     boolean opening =
         READY.contains(source.state())
-            && source.troubles().stream()
+            && source.problems().stream()
                 .allMatch(problem -> problem.kind() == ReportedProblem.Kind.OPENING);
-    throw new RefusedException(
-        Refusal.of(
-                opening ? RefusalCode.STARTING : RefusalCode.WRONG_STATE,
+    throw new BackstayException(
+        ErrorInfo.of(
+                opening ? ErrorCode.STARTING : ErrorCode.WRONG_STATE,
                 "the volume is not being served")
             .attempted(change.attempted())
             .found(
                 "state %s, %s"
                     .formatted(
                         source.state(),
-                        source.troubles().stream()
+                        source.problems().stream()
                             .findFirst()
                             .map(ReportedProblem::found)
                             .orElse("no trouble")))
@@ -165,14 +171,14 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
   }
 
   @Override
-  public String words() {
+  public String description() {
     return servers.isEmpty()
-        ? "%s has %s already".formatted(volume(), Plan.bytes(formerBytes))
+        ? "%s has %s already".formatted(volume(), Plan.formatBytes(formerBytes))
         : "resize %s from %s to %s on %s"
             .formatted(
                 volume(),
-                Plan.bytes(formerBytes),
-                Plan.bytes(record.sizeBytes()),
+                Plan.formatBytes(formerBytes),
+                Plan.formatBytes(record.sizeBytes()),
                 String.join(", ", servers));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.activity.OperationActivities.Order;
-import io.backstay.model.Signed;
+import io.backstay.activity.OperationActivities.OperationRequest;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
@@ -13,11 +13,12 @@ public record ResizeSteps(RunSteps steps) {
    */
   public void run(ResizePlan plan, String step, long epoch) {
     if (plan.servers().isEmpty()) return;
-    Signed signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
     for (String server : plan.servers()) {
-      Order order = steps.order(server, step + "/" + server, epoch, new Work.Resize(signed));
-      String doing = "resizing %s at %s".formatted(plan.volume(), server);
-      steps.carryOut(order, doing, WorkResult.VolumeResized.class);
+      OperationRequest request =
+          steps.newRequest(server, step + "/" + server, epoch, new Work.Resize(signed));
+      String description = "resizing %s at %s".formatted(plan.volume(), server);
+      steps.execute(request, description, WorkResult.VolumeResized.class);
     }
   }
 }

@@ -18,7 +18,7 @@ public interface ResizeWorkflow {
    */
   record Input(String volume, Long sizeBytes) implements RunInput<Result> {
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       if (sizeBytes == null)
         throw new IllegalArgumentException("no size was specified: set \"sizeBytes\"");
       if (sizeBytes <= 0 || sizeBytes % SizeChange.SECTOR_BYTES != 0)
@@ -28,7 +28,7 @@ public interface ResizeWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.RESIZE;
     }
 

@@ -14,8 +14,8 @@ public final class ResizeWorkflowImpl implements ResizeWorkflow {
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    Result result = steps.reserved(epoch -> resize(input, epoch));
-    steps.notes().over();
+    Result result = steps.withReservation(epoch -> resize(input, epoch));
+    steps.progressLog().finish();
     return result;
   }
 

@@ -1,17 +1,17 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.policy.ArchiveChoice;
-import io.backstay.policy.GroupServers;
-import io.backstay.policy.Lateness;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.ArchiveSelector;
+import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.policy.ServerResolver;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -31,16 +31,16 @@ import java.util.stream.Collectors;
  * @param record the record with the new settings
  * @param changes differences from the previous record; empty if none
  * @param known whether the storage server already uses the record
- * @param told servers to notify if the source moves to another host: the archives and the previous
- *     storage server; null for none
+ * @param recipients servers to notify if the source moves to another host: the archives and the
+ *     previous storage server; null for none
  * @param isNewThere whether the volume is new to the storage server; null for false
  */
 public record SetVolumePlan(
     Head head,
-    ProtectionRecord record,
+    VolumeRecord record,
     List<VolumeSettings.Change> changes,
     boolean known,
-    List<String> told,
+    List<String> recipients,
     Boolean isNewThere)
     implements Plan {
 
@@ -49,61 +49,61 @@ public record SetVolumePlan(
 
   public SetVolumePlan {
     changes = List.copyOf(changes);
-    told = told == null ? List.of() : List.copyOf(told);
+    recipients = recipients == null ? List.of() : List.copyOf(recipients);
     isNewThere = Boolean.TRUE.equals(isNewThere);
   }
 
   /**
    * The storage server that reads paths on the given host.
    *
-   * @param node empty for the volume's current host
-   * @throws RefusedException {@code unknown-server}, or {@code unsupported} for a logged volume on
+   * @param host empty for the volume's current host
+   * @throws BackstayException {@code unknown-server}, or {@code unsupported} for a logged volume on
    *     another host
    */
-  public static String storageAt(CatalogView view, ProtectionRecord record, Optional<String> node)
-      throws RefusedException {
-    if (node.isEmpty() || view.server(record.storage()).map(ServerRecord::node).equals(node))
+  public static String storageOnHost(CatalogView view, VolumeRecord record, Optional<String> host)
+      throws BackstayException {
+    if (host.isEmpty() || view.server(record.storage()).map(ServerRecord::host).equals(host))
       return record.storage();
     if (record.kind() == VolumeKind.LOGGED)
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.UNSUPPORTED,
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNSUPPORTED,
                   "a logged volume can move to another host only through a standby")
-              .attempted("move %s to %s".formatted(record.volume(), node.get()))
+              .attempted("move %s to %s".formatted(record.volume(), host.get()))
               .next("see: backstay volume standby add --help"));
     return view.servers(Role.STORAGE).stream()
-        .filter(server -> server.node().equals(node.get()))
+        .filter(server -> server.host().equals(host.get()))
         .map(ServerRecord::name)
         .sorted()
         .findFirst()
         .orElseThrow(() ->
-            new RefusedException(
-                Refusal.of(
-                        RefusalCode.UNKNOWN_SERVER, "there is no storage server on " + node.get())
-                    .attempted("move %s to %s".formatted(record.volume(), node.get()))
-                    .next("add one: backstay host invite %s --storages 1".formatted(node.get()))));
+            new BackstayException(
+                ErrorInfo.of(
+                        ErrorCode.UNKNOWN_SERVER, "there is no storage server on " + host.get())
+                    .attempted("move %s to %s".formatted(record.volume(), host.get()))
+                    .next("add one: backstay host invite %s --storages 1".formatted(host.get()))));
   }
 
   /**
    * @param record from the catalog
    * @param source the storage server's facts about the volume; empty if the volume is unknown there
-   * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
+   * @throws BackstayException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
    */
   public static SetVolumePlan choose(
       Head head,
       CatalogView view,
-      ProtectionRecord record,
-      VolumeSettings.Wanted wanted,
-      Optional<Reply.VolumeFacts> source)
-      throws RefusedException {
-    ArchiveChoice.requireLog(record, "change the log settings of");
-    if (wanted.proxies().isPresent())
-      new GroupServers(view).allNamed(wanted.proxies().get(), Role.PROXY);
+      VolumeRecord record,
+      VolumeSettings.Update update,
+      Optional<Reply.VolumeInfo> source)
+      throws BackstayException {
+    ArchiveSelector.requireLog(record, "change the log settings of");
+    if (update.proxies().isPresent())
+      new ServerResolver(view).byNames(update.proxies().get(), Role.PROXY);
     if (source.isEmpty())
-      throw Plan.notAdded(record.storage(), "change the settings of " + record.volume());
+      throw Plan.notAddedError(record.storage(), "change the settings of " + record.volume());
     VolumeSettings before = VolumeSettings.of(record);
-    VolumeSettings after = before.with(wanted);
-    ProtectionRecord next = after.equals(before) ? record : after.next(record);
+    VolumeSettings after = before.with(update);
+    VolumeRecord next = after.equals(before) ? record : after.applyTo(record);
     return new SetVolumePlan(
         head,
         next,
@@ -118,49 +118,49 @@ public record SetVolumePlan(
    *
    * @param storage the server that reads the new path
    * @param found the file or device at the new path
-   * @param facts facts from the reachable servers that know the volume, by server
+   * @param info facts from the reachable servers that know the volume, by server
    * @param newPrimary see {@link #newPrimary}
-   * @throws RefusedException {@code not-found}, {@code source-replaced}, {@code source-too-small}
+   * @throws BackstayException {@code not-found}, {@code source-replaced}, {@code source-too-small}
    *     or {@code wrong-state}
    */
   public static SetVolumePlan chooseDevice(
       Head head,
-      ProtectionRecord record,
+      VolumeRecord record,
       String storage,
       Reply.DeviceFound found,
-      Map<String, Reply.VolumeFacts> facts,
+      Map<String, Reply.VolumeInfo> info,
       Optional<String> newPrimary)
-      throws RefusedException {
-    String path = found.facts().path();
+      throws BackstayException {
+    String path = found.info().path();
     String attempted = "use %s for %s".formatted(path, record.volume());
-    Optional<Reply.VolumeFacts> source = Optional.ofNullable(facts.get(storage));
+    Optional<Reply.VolumeInfo> source = Optional.ofNullable(info.get(storage));
     if (source.isEmpty() && record.kind() == VolumeKind.LOGGED)
-      throw Plan.notAdded(storage, attempted);
-    if (found.facts().kind() == DeviceFacts.Kind.ABSENT)
-      throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "there is no such file or device")
+      throw Plan.notAddedError(storage, attempted);
+    if (found.info().kind() == DeviceInfo.Kind.ABSENT)
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no such file or device")
               .attempted(attempted)
               .found("nothing exists at %s on server %s".formatted(path, storage))
               .next("specify the path of the volume's file or block device"));
-    if (found.facts().sizeBytes() < record.sizeBytes())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.SOURCE_TOO_SMALL, "the device is smaller than the volume")
+    if (found.info().sizeBytes() < record.sizeBytes())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.SOURCE_TOO_SMALL, "the device is smaller than the volume")
               .attempted(attempted)
               .found(
                   "%d bytes, but the volume needs %d"
-                      .formatted(found.facts().sizeBytes(), record.sizeBytes()))
+                      .formatted(found.info().sizeBytes(), record.sizeBytes()))
               .next("if this is a different volume, add it under a different name"));
     // Refuse early: the storage server would refuse only after the catalog has stored the record.
     if (record.kind() == VolumeKind.PLAIN && found.user().isPresent())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.IN_USE, "%s is %s".formatted(path, found.user().get()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.IN_USE, "%s is %s".formatted(path, found.user().get()))
               .attempted(attempted)
               .found("it is " + found.user().get())
               .next("specify the path of the volume's own file or device"));
     // A logged volume cannot change devices: only its device and log have the clients' writes.
     if (record.kind() == VolumeKind.LOGGED && !isSameDevice(record, found))
-      throw new RefusedException(
-          Refusal.of(RefusalCode.SOURCE_REPLACED, "this is not the volume's device")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.SOURCE_REPLACED, "this is not the volume's device")
               .attempted(attempted)
               .found("%s, expected %s".formatted(found.source(), record.source()))
               .next("attach the volume's original device at this path"));
@@ -168,23 +168,24 @@ public record SetVolumePlan(
         storage.equals(record.storage())
             && path.equals(record.device())
             && found.source().equals(record.source());
-    ProtectionRecord next = same ? record : record.withSource(path, found.source()).readBy(storage);
+    VolumeRecord next =
+        same ? record : record.withSource(path, found.source()).withStorage(storage);
     List<VolumeSettings.Change> changes = new ArrayList<>();
-    if (!same) changes.add(new VolumeSettings.Change("device", words(record), words(next)));
+    if (!same)
+      changes.add(new VolumeSettings.Change("device", description(record), description(next)));
     if (newPrimary.isPresent()) {
       next = next.withPrimary(newPrimary.get()).withVersion(record.version() + 1);
       changes.add(new VolumeSettings.Change(PRIMARY, record.primary(), next.primary()));
     }
     long version = next.version();
-    Set<String> told = new TreeSet<>();
+    Set<String> recipients = new TreeSet<>();
     if (source.isEmpty() || !storage.equals(record.storage())) {
-      told.addAll(facts.keySet());
-      told.add(next.primary());
-      told.remove(storage);
+      recipients.addAll(info.keySet());
+      recipients.add(next.primary());
+      recipients.remove(storage);
     }
-    boolean known =
-        source.filter(volumeFacts -> volumeFacts.recordVersion() == version).isPresent();
-    return new SetVolumePlan(head, next, changes, known, List.copyOf(told), source.isEmpty());
+    boolean known = source.filter(volumeInfo -> volumeInfo.recordVersion() == version).isPresent();
+    return new SetVolumePlan(head, next, changes, known, List.copyOf(recipients), source.isEmpty());
   }
 
   /**
@@ -193,31 +194,28 @@ public record SetVolumePlan(
    * that the other one replaces. No point is deleted.
    */
   public static Optional<String> newPrimary(
-      CatalogView view,
-      ProtectionRecord record,
-      String storage,
-      Map<String, Reply.VolumeFacts> facts) {
+      CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info) {
     boolean isLost =
-        record.source().machine().isPresent()
+        record.source().vmId().isPresent()
             && !storage.equals(record.storage())
-            && !facts.containsKey(record.storage())
-            && !facts.containsKey(record.primary())
+            && !info.containsKey(record.storage())
+            && !info.containsKey(record.primary())
             && view.server(record.primary())
-                .map(ServerRecord::node)
-                .equals(view.server(record.storage()).map(ServerRecord::node));
-    return record.copies().stream()
-        .filter(archive -> isLost && facts.containsKey(archive))
+                .map(ServerRecord::host)
+                .equals(view.server(record.storage()).map(ServerRecord::host));
+    return record.allArchives().stream()
+        .filter(archive -> isLost && info.containsKey(archive))
         .max(
             Comparator.comparing(
-                archive -> Lateness.upToDateAt(facts.get(archive)).orElse(Instant.MIN)));
+                archive -> OverdueChecker.upToDateAt(info.get(archive)).orElse(Instant.MIN)));
   }
 
-  private static boolean isSameDevice(ProtectionRecord record, Reply.DeviceFound found) {
+  private static boolean isSameDevice(VolumeRecord record, Reply.DeviceFound found) {
     String device = record.source().device();
     return !device.isEmpty() && device.equals(found.source().device());
   }
 
-  private static String words(ProtectionRecord record) {
+  private static String description(VolumeRecord record) {
     return "%s at %s (%s)".formatted(record.device(), record.storage(), record.source());
   }
 
@@ -232,7 +230,7 @@ public record SetVolumePlan(
   }
 
   @Override
-  public String words() {
+  public String description() {
     if (changes.isEmpty())
       return known
           ? "%s already has these settings".formatted(volume())

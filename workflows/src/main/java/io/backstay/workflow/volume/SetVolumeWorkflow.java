@@ -1,12 +1,12 @@
 package io.backstay.workflow.volume;
 
 import io.backstay.model.Compression;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Names;
-import io.backstay.model.OnLogFull;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ReleaseOn;
-import io.backstay.workflow.core.Place;
-import io.backstay.workflow.core.Rate;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.RateParser;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -31,18 +31,18 @@ public interface SetVolumeWorkflow {
   record Input(
       String volume,
       List<String> proxies,
-      ReleaseOn releaseOn,
+      LogReleasePolicy releaseOn,
       Compression compression,
       String rateLimit,
       String diffRateLimit,
       String cutInterval,
-      OnLogFull onLogFull,
+      LogFullPolicy onLogFull,
       String device)
       implements RunInput<Result> {
     public static final String NONE = "none";
 
     public Input {
-      Names.require("volume", volume);
+      Names.requireValid("volume", volume);
       proxies = AddVolumeWorkflow.Input.names("proxies", proxies);
       limit(rateLimit);
       limit(diffRateLimit);
@@ -55,7 +55,7 @@ public interface SetVolumeWorkflow {
         throw new IllegalArgumentException(
             "'device' cannot be changed together with other settings: change the other"
                 + " settings afterwards");
-      if (device != null) Place.parse("device", device);
+      if (device != null) HostPath.parse("device", device);
       if (device == null && !log)
         throw new IllegalArgumentException(
             "nothing to change: specify at least one of proxies, releaseOn, compression,"
@@ -64,11 +64,11 @@ public interface SetVolumeWorkflow {
 
     private static Optional<Long> limit(String rate) {
       return Optional.ofNullable(rate)
-          .map(text -> text.strip().equalsIgnoreCase(NONE) ? 0L : Rate.bytesPerSecond(text));
+          .map(text -> text.strip().equalsIgnoreCase(NONE) ? 0L : RateParser.parse(text));
     }
 
-    public VolumeSettings.Wanted wanted() {
-      return new VolumeSettings.Wanted(
+    public VolumeSettings.Update toUpdate() {
+      return new VolumeSettings.Update(
           Optional.ofNullable(proxies),
           Optional.ofNullable(releaseOn),
           Optional.ofNullable(compression),
@@ -79,7 +79,7 @@ public interface SetVolumeWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.SET_VOLUME;
     }
 

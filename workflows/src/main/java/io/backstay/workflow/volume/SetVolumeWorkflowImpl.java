@@ -1,8 +1,8 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
@@ -17,35 +17,37 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
   @Override
   public Result run(Input input) {
     steps.begin(input);
-    Result result = steps.reserved(epoch -> set(input, epoch));
-    steps.notes().over();
+    Result result = steps.withReservation(epoch -> set(input, epoch));
+    steps.progressLog().finish();
     return result;
   }
 
   private Result set(Input input, long epoch) {
     SetVolumePlan plan =
         steps.plan(VolumePlanActivities.class, planner -> planner.planSetVolume(input));
-    if (!plan.known()) writeAndTell(plan, epoch);
+    if (!plan.known()) writeAndSendRecord(plan, epoch);
     return new Result(plan.volume(), plan.record().version(), plan.changes());
   }
 
-  private void writeAndTell(SetVolumePlan plan, long epoch) {
-    Signed signed = steps.writeRecord(epoch, plan.record());
+  private void writeAndSendRecord(SetVolumePlan plan, long epoch) {
+    SignedContent signed = steps.writeRecord(epoch, plan.record());
     // Notify the new storage server last: if it has the record, a rerun assumes the work is done.
-    for (String server : plan.told()) steps.tell(server, epoch, signed);
+    for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
     if (plan.isNewThere()) {
-      Order add =
-          steps.order(plan.server(), "add/" + plan.server(), epoch, new Work.AddVolume(signed));
-      steps.carryOut(
+      OperationRequest add =
+          steps.newRequest(
+              plan.server(), "add/" + plan.server(), epoch, new Work.AddVolume(signed));
+      steps.execute(
           add,
           "adding %s at %s".formatted(plan.volume(), plan.server()),
           WorkResult.VolumeAdded.class);
       return;
     }
-    Order order =
-        steps.order(
+    OperationRequest request =
+        steps.newRequest(
             plan.server(), "set-volume/" + plan.server(), epoch, new Work.SetVolume(signed));
-    String doing = "changing the settings of %s on %s".formatted(plan.volume(), plan.server());
-    steps.carryOut(order, doing, WorkResult.VolumeSet.class);
+    String description =
+        "changing the settings of %s on %s".formatted(plan.volume(), plan.server());
+    steps.execute(request, description, WorkResult.VolumeSet.class);
   }
 }

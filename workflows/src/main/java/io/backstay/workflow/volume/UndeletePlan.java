@@ -1,6 +1,6 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import java.util.List;
 
@@ -11,8 +11,8 @@ import java.util.List;
  * @param epoch the highest epoch that any server has seen for this name
  * @param archives reachable archives that had the volume
  */
-public record UndeletePlan(Head head, ProtectionRecord record, long epoch, List<String> archives)
-    implements Plan.Kept {
+public record UndeletePlan(Head head, VolumeRecord record, long epoch, List<String> archives)
+    implements Plan.Persistent {
   public UndeletePlan {
     archives = List.copyOf(archives);
   }
@@ -28,7 +28,7 @@ public record UndeletePlan(Head head, ProtectionRecord record, long epoch, List<
   }
 
   @Override
-  public String words() {
+  public String description() {
     return "undelete %s on %s, then on %s"
         .formatted(volume(), String.join(", ", archives), record.storage());
   }

@@ -20,14 +20,14 @@ public interface UndeleteWorkflow {
    */
   record Input(String volume, String copy) implements RunInput<Result> {
     public Input {
-      Names.requireNew("volume", volume);
-      if (copy != null && !Names.volumeOf(Names.require("volume", copy)).equals(volume))
+      Names.requireValidNew("volume", volume);
+      if (copy != null && !Names.originalVolume(Names.requireValid("volume", copy)).equals(volume))
         throw new IllegalArgumentException("%s is not a copy of %s".formatted(copy, volume));
     }
 
     /** Accepts the name of a volume or of one of its retained copies. */
     public static Input of(String name) {
-      return new Input(Names.volumeOf(name), Names.isSetAside(name) ? name : null);
+      return new Input(Names.originalVolume(name), Names.isQuarantined(name) ? name : null);
     }
 
     /** The name as the user specifies it. */
@@ -36,7 +36,7 @@ public interface UndeleteWorkflow {
     }
 
     @Override
-    public OperationKind kindOfRun() {
+    public OperationKind operationKind() {
       return OperationKind.ADD_VOLUME;
     }
 
@@ -54,10 +54,10 @@ public interface UndeleteWorkflow {
   /**
    * @param archives archives that have recovered the volume's points
    * @param storage the storage server that should serve or read the volume
-   * @param trouble why that server does not have the volume; null if it does
+   * @param error why that server does not have the volume; null if it does
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
-  record Result(String volume, List<String> archives, String storage, @Nullable String trouble) {}
+  record Result(String volume, List<String> archives, String storage, @Nullable String error) {}
 
   @WorkflowMethod(name = TYPE)
   Result run(Input input);

@@ -1,9 +1,9 @@
 package io.backstay.workflow.volume;
 
-import io.backstay.activity.OperationActivities.Order;
+import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.activity.ReservationActivities;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
@@ -22,37 +22,37 @@ public final class UndeleteWorkflowImpl implements UndeleteWorkflow {
     UndeletePlan plan =
         steps.plan(VolumePlanActivities.class, planner -> planner.planUndelete(input));
     String writing = "write the record of " + plan.volume();
-    Signed signed =
+    SignedContent signed =
         steps.call(
             ReservationActivities.class,
             writing,
             catalog -> catalog.adopt(plan.record(), plan.epoch()));
-    Result result = steps.reserved(epoch -> bringBack(plan, signed, epoch));
-    steps.notes().over();
+    Result result = steps.withReservation(epoch -> undelete(plan, signed, epoch));
+    steps.progressLog().finish();
     return result;
   }
 
-  private Result bringBack(UndeletePlan plan, Signed signed, long epoch) {
+  private Result undelete(UndeletePlan plan, SignedContent signed, long epoch) {
     for (String archive : plan.archives()) add(archive, signed, epoch);
     String storage = plan.record().storage();
     if (plan.record().retired().isPresent())
       return new Result(plan.volume(), plan.archives(), storage, "the volume is retired");
-    String trouble = null;
+    String error = null;
     try {
       add(storage, signed, epoch);
     } catch (ApplicationFailure refused) {
       if (RunSteps.isSuperseded(refused)) throw refused;
-      trouble =
+      error =
           refused.getOriginalMessage(); // The volume's device may be gone, but the points have been
       // recovered.
     }
-    return new Result(plan.volume(), plan.archives(), storage, trouble);
+    return new Result(plan.volume(), plan.archives(), storage, error);
   }
 
-  private void add(String server, Signed signed, long epoch) {
-    Order order =
-        steps.order(
-            server, AddVolumeWorkflow.Input.step(server), epoch, new Work.AddVolume(signed));
-    steps.carryOut(order, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
+  private void add(String server, SignedContent signed, long epoch) {
+    OperationRequest request =
+        steps.newRequest(
+            server, AddVolumeWorkflow.Input.stepName(server), epoch, new Work.AddVolume(signed));
+    steps.execute(request, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
   }
 }

@@ -1,11 +1,11 @@
 package io.backstay.workflow.volume;
 
 import io.backstay.model.Compression;
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.policy.Plan;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,25 +24,25 @@ import java.util.Optional;
  */
 public record VolumeSettings(
     List<String> proxies,
-    ReleaseOn releaseOn,
+    LogReleasePolicy releaseOn,
     Compression compression,
     long bytesPerSecondMax,
     long diffBytesPerSecondMax,
     int cutSeconds,
-    OnLogFull onLogFull) {
+    LogFullPolicy onLogFull) {
   public VolumeSettings {
     proxies = List.copyOf(proxies);
   }
 
   /** The requested changes, with the fields of {@link VolumeSettings}. Empty means no change. */
-  public record Wanted(
+  public record Update(
       Optional<List<String>> proxies,
-      Optional<ReleaseOn> releaseOn,
+      Optional<LogReleasePolicy> releaseOn,
       Optional<Compression> compression,
       Optional<Long> bytesPerSecondMax,
       Optional<Long> diffBytesPerSecondMax,
       Optional<Integer> cutSeconds,
-      Optional<OnLogFull> onLogFull) {}
+      Optional<LogFullPolicy> onLogFull) {}
 
   /**
    * A changed setting.
@@ -53,9 +53,9 @@ public record VolumeSettings(
   public record Change(String setting, String from, String to) {}
 
   /** The settings of a logged volume. */
-  public static VolumeSettings of(ProtectionRecord record) {
-    Shipping shipping = record.shipping().orElseThrow();
-    LogPlan log = record.log().orElseThrow();
+  public static VolumeSettings of(VolumeRecord record) {
+    ShippingSettings shipping = record.shipping().orElseThrow();
+    WriteLogConfig log = record.log().orElseThrow();
     return new VolumeSettings(
         shipping.proxies(),
         shipping.releaseOn(),
@@ -66,36 +66,36 @@ public record VolumeSettings(
         log.onFull());
   }
 
-  VolumeSettings with(Wanted wanted) {
+  VolumeSettings with(Update update) {
     return new VolumeSettings(
-        wanted.proxies().orElse(proxies),
-        wanted.releaseOn().orElse(releaseOn),
-        wanted.compression().orElse(compression),
-        wanted.bytesPerSecondMax().orElse(bytesPerSecondMax),
-        wanted.diffBytesPerSecondMax().orElse(diffBytesPerSecondMax),
-        wanted.cutSeconds().orElse(cutSeconds),
-        wanted.onLogFull().orElse(onLogFull));
+        update.proxies().orElse(proxies),
+        update.releaseOn().orElse(releaseOn),
+        update.compression().orElse(compression),
+        update.bytesPerSecondMax().orElse(bytesPerSecondMax),
+        update.diffBytesPerSecondMax().orElse(diffBytesPerSecondMax),
+        update.cutSeconds().orElse(cutSeconds),
+        update.onLogFull().orElse(onLogFull));
   }
 
   /**
    * The next version of the record, with these settings. Removed proxies remain listed as former
    * proxies, because they may still have diffs.
    */
-  ProtectionRecord next(ProtectionRecord record) {
+  VolumeRecord applyTo(VolumeRecord record) {
     List<String> former =
         record.shipping().orElseThrow().allProxies().stream()
             .filter(proxy -> !proxies.contains(proxy))
             .toList();
     return record.withSettings(
-        record.log().orElseThrow().with(onLogFull, cutSeconds),
-        new Shipping(
+        record.log().orElseThrow().withOptions(onLogFull, cutSeconds),
+        new ShippingSettings(
             proxies, releaseOn, compression, bytesPerSecondMax, diffBytesPerSecondMax, former));
   }
 
   List<Change> changesTo(VolumeSettings later) {
-    Map<String, String> then = later.words();
+    Map<String, String> then = later.displayValues();
     List<Change> changes = new ArrayList<>();
-    words()
+    displayValues()
         .forEach((setting, now) -> {
           if (!now.equals(then.get(setting)))
             changes.add(new Change(setting, now, then.get(setting)));
@@ -104,19 +104,19 @@ public record VolumeSettings(
   }
 
   /** All settings in human-readable form, keyed by option name, in a fixed order. */
-  public Map<String, String> words() {
+  public Map<String, String> displayValues() {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("proxy", proxies.isEmpty() ? "none" : String.join(", ", proxies));
-    words.put("release-on", releaseOn.word());
+    words.put("release-on", releaseOn.externalName());
     words.put("compression", compression.toString());
     words.put("log-rate-limit", rate(bytesPerSecondMax));
     words.put("diff-rate-limit", rate(diffBytesPerSecondMax));
-    words.put("cut-interval", Plan.span(Duration.ofSeconds(cutSeconds)));
-    words.put("on-log-full", onLogFull.word());
+    words.put("cut-interval", Plan.formatDuration(Duration.ofSeconds(cutSeconds)));
+    words.put("on-log-full", onLogFull.externalName());
     return words;
   }
 
   private static String rate(long bytesPerSecond) {
-    return bytesPerSecond == 0 ? "none" : Plan.bytes(bytesPerSecond) + "/s";
+    return bytesPerSecond == 0 ? "none" : Plan.formatBytes(bytesPerSecond) + "/s";
   }
 }

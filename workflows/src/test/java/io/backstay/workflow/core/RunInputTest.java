@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.activity.RefusalFailure;
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
-import io.backstay.model.Signed;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -40,8 +40,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The input that users type (rules F3, K6). */
 class RunInputTest {
   private static final String GRANT =
-      Grants.encode(
-          new Signed(Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
+      GrantCodec.encode(
+          new SignedContent(
+              Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
 
   private static <T extends RunInput<?>> T read(String json, Class<T> type) throws IOException {
     return RunPayloads.read(json.getBytes(UTF_8), type);
@@ -70,15 +71,15 @@ class RunInputTest {
     assertThat(input.at()).isEqualTo(Instant.parse("2026-11-21T08:00:00Z"));
     assertThat(input.overwrite()).isTrue();
     assertThat(input.workflowId()).isEqualTo("restore/vol0/n1:/data/x.img");
-    assertThat(Place.parse("target", input.to()).node()).contains("n1");
-    assertThat(Grants.decode(input.grant())).isPresent();
+    assertThat(HostPath.parse("target", input.to()).host()).contains("n1");
+    assertThat(GrantCodec.decode(input.grant())).isPresent();
   }
 
   /** The web UI shows the data of every payload of runs and activities. */
   @Test
   void theWebUiDoesNotShowTheGrant() {
     RetainWorkflow.Input input = new RetainWorkflow.Input("vol0", null, GRANT);
-    Work work = new Work.Retain(Grants.decode(GRANT));
+    Work work = new Work.Retain(GrantCodec.decode(GRANT));
     for (Object value : List.of(input, work)) {
       Payload payload = RunPayloads.converter().toPayload(value).orElseThrow();
       assertThat(payload.getData().toStringUtf8()).contains("{").doesNotContain("grant");
@@ -96,7 +97,7 @@ class RunInputTest {
   void aRefusalHasNoStackTrace() {
     Failure failure =
         RunPayloads.converter()
-            .exceptionToFailure(RefusalFailure.of(Refusal.of(RefusalCode.HELD, "it is held")));
+            .exceptionToFailure(ApplicationFailures.of(ErrorInfo.of(ErrorCode.HELD, "it is held")));
     assertThat(failure.getMessage()).isEqualTo("it is held");
     assertThat(failure.getStackTrace()).isEmpty();
   }
@@ -195,22 +196,22 @@ class RunInputTest {
   /** Rule K5: the value that an operator signs. */
   @Test
   void theTargetOfAMergeNamesBothEnds() {
-    assertThat(new MergeWorkflow.Input("log0", 3L, 9L, null).target()).isEqualTo("3-9");
+    assertThat(new MergeWorkflow.Input("log0", 3L, 9L, null).grantTarget()).isEqualTo("3-9");
   }
 
   @Test
   void theReasonNamesTheFieldAndTheValidChoices() {
     assertThatThrownBy(() -> read("{\"volume\":\"v\",\"mode\":1}", FullBackupWorkflow.Input.class))
         .satisfies(e ->
-            assertThat(RunPayloads.reason(e))
+            assertThat(RunPayloads.describeError(e))
                 .isEqualTo(
                     "unknown field 'mode'; the valid fields are archive, rateLimit, volume"));
     assertThatThrownBy(() -> read("{\"volume\":\"v/w\"}", FullBackupWorkflow.Input.class))
-        .satisfies(
-            e -> assertThat(RunPayloads.reason(e)).contains("'v/w' is not a valid volume name"));
+        .satisfies(e ->
+            assertThat(RunPayloads.describeError(e)).contains("'v/w' is not a valid volume name"));
     assertThatThrownBy(() -> read("{\"volume\":7}", FullBackupWorkflow.Input.class))
-        .satisfies(
-            e -> assertThat(RunPayloads.reason(e)).startsWith("field 'volume' must be text"));
+        .satisfies(e ->
+            assertThat(RunPayloads.describeError(e)).startsWith("field 'volume' must be text"));
   }
 
   @Test
@@ -243,13 +244,13 @@ class RunInputTest {
     "5 KiB/s,5120"
   })
   void aRateCanBeWrittenInSeveralWays(String text, long bytes) {
-    assertThat(Rate.bytesPerSecond(text)).isEqualTo(bytes);
+    assertThat(RateParser.parse(text)).isEqualTo(bytes);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"0", "", "-5", "1.5MiB/s", "fast", "999999999999999T"})
   void anInvalidRateIsRefused(String text) {
-    assertThatThrownBy(() -> Rate.bytesPerSecond(text))
+    assertThatThrownBy(() -> RateParser.parse(text))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("is not a valid rate limit");
   }
@@ -257,16 +258,18 @@ class RunInputTest {
   @Test
   void aDurationCanBeWrittenInSeveralWays() {
     Map.of("90s", 90, "15m", 900, "1h30m", 5400, "1d", 86400, "1d2h", 93600, "PT1H", 3600)
-        .forEach((text, s) -> assertThat(Span.parse(text)).isEqualTo(Duration.ofSeconds(s)));
-    assertThatThrownBy(() -> Span.parse("soon")).hasMessageContaining("is not a valid duration");
+        .forEach(
+            (text, s) -> assertThat(DurationParser.parse(text)).isEqualTo(Duration.ofSeconds(s)));
+    assertThatThrownBy(() -> DurationParser.parse("soon"))
+        .hasMessageContaining("is not a valid duration");
   }
 
   @Test
   void aPlaceMayNameItsHost() {
-    assertThat(Place.parse("device", "/dev/vg/lv"))
-        .isEqualTo(new Place(Optional.empty(), "/dev/vg/lv"));
-    assertThat(Place.parse("device", "/a:/b").path()).isEqualTo("/a:/b");
-    assertThatThrownBy(() -> Place.parse("device", "n0:relative"))
+    assertThat(HostPath.parse("device", "/dev/vg/lv"))
+        .isEqualTo(new HostPath(Optional.empty(), "/dev/vg/lv"));
+    assertThat(HostPath.parse("device", "/a:/b").path()).isEqualTo("/a:/b");
+    assertThatThrownBy(() -> HostPath.parse("device", "n0:relative"))
         .hasMessageContaining("[NODE:]/absolute/path");
   }
 
@@ -278,7 +281,7 @@ class RunInputTest {
         .isInstanceOf(IOException.class);
     assertThatThrownBy(
             () -> read("{\"volume\":\"v\",\"device\":\"/x\"}", AddVolumeWorkflow.Input.class))
-        .satisfies(e -> assertThat(RunPayloads.reason(e)).contains("'kind' is missing"));
+        .satisfies(e -> assertThat(RunPayloads.describeError(e)).contains("'kind' is missing"));
   }
 
   private static final String LOGGED = "{\"volume\":\"v\",\"kind\":\"logged\",\"sizeBytes\":4096";
@@ -292,13 +295,17 @@ class RunInputTest {
             "compression":"zstd:3","rateLimit":"1MiB/s","diffRateLimit":"2MiB/s",
             "cutInterval":"1m"}
             """;
-    AddVolumePlan.Wanted wanted = read(json, AddVolumeWorkflow.Input.class).wanted();
-    assertThat(wanted.archives()).containsExactly("a1", "a0");
-    assertThat(wanted.log().orElseThrow().cutSeconds()).contains(60);
-    assertThat(wanted.log().orElseThrow().shipping())
+    AddVolumePlan.Request request = read(json, AddVolumeWorkflow.Input.class).toRequest();
+    assertThat(request.archives()).containsExactly("a1", "a0");
+    assertThat(request.log().orElseThrow().cutSeconds()).contains(60);
+    assertThat(request.log().orElseThrow().shipping())
         .isEqualTo(
-            new Shipping(
-                List.of("p1"), ReleaseOn.ARCHIVE, Compression.parse("zstd:3"), 1 << 20, 2L << 20));
+            new ShippingSettings(
+                List.of("p1"),
+                LogReleasePolicy.ARCHIVE,
+                Compression.parse("zstd:3"),
+                1 << 20,
+                2L << 20));
   }
 
   @ParameterizedTest
@@ -323,7 +330,7 @@ class RunInputTest {
   void aPlainVolumeHasNoLogToSend() {
     String plain = "{\"volume\":\"v\",\"kind\":\"plain\",\"device\":\"/x\",";
     assertThatThrownBy(() -> read(plain + "\"proxies\":[\"p0\"]}", AddVolumeWorkflow.Input.class))
-        .satisfies(
-            e -> assertThat(RunPayloads.reason(e)).contains("a plain volume requires a device"));
+        .satisfies(e ->
+            assertThat(RunPayloads.describeError(e)).contains("a plain volume requires a device"));
   }
 }

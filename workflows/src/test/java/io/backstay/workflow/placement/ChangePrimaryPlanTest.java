@@ -3,12 +3,12 @@ package io.backstay.workflow.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 /** Whether an archive is sufficiently up to date to become the primary archive (rule R6). */
 class ChangePrimaryPlanTest {
   private static final Instant NOON = Instant.parse("2026-12-21T12:00:00Z");
-  private static final ProtectionRecord RECORD =
-      ProtectionRecord.builder()
+  private static final VolumeRecord RECORD =
+      VolumeRecord.builder()
           .version(1)
           .volume("log0")
           .kind(VolumeKind.LOGGED)
@@ -32,11 +32,11 @@ class ChangePrimaryPlanTest {
           .archives(List.of("a0", "a1"))
           .primary("a0")
           .log(Optional.of(Brief.logPlan("/own/log", 1 << 30, 1 << 26)))
-          .shipping(Optional.of(Shipping.by(List.of("p0"))))
+          .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
           .build();
 
   private static ChangePrimaryPlan choose(int secondsBehind, boolean acceptGap)
-      throws RefusedException {
+      throws BackstayException {
     Cut cut =
         new Cut(
             1,
@@ -51,7 +51,7 @@ class ChangePrimaryPlanTest {
             Optional.empty(),
             Optional.empty());
     var log =
-        Brief.logFacts(
+        Brief.logInfo(
             "",
             0,
             1,
@@ -73,17 +73,17 @@ class ChangePrimaryPlanTest {
             true,
             1 << 20,
             0,
-            Point.Proof.FROZEN);
+            Point.ConsistencyProof.FROZEN);
     return ChangePrimaryPlan.choose(
         new Plan.Head(false),
         RECORD,
         "a1",
-        Map.of("s0", facts(Optional.empty(), log), "a1", facts(Optional.of(point), null)),
+        Map.of("s0", info(Optional.empty(), log), "a1", info(Optional.of(point), null)),
         acceptGap);
   }
 
-  private static Reply.VolumeFacts facts(Optional<Point> newest, Reply.LogFacts log) {
-    return new Reply.VolumeFacts(
+  private static Reply.VolumeInfo info(Optional<Point> newest, Reply.LogInfo log) {
+    return new Reply.VolumeInfo(
         "log0",
         VolumeKind.LOGGED,
         1 << 20,
@@ -95,7 +95,7 @@ class ChangePrimaryPlanTest {
         Optional.ofNullable(log),
         Optional.empty(),
         Optional.of(
-            Brief.archiveFacts(newest, Optional.empty(), Optional.empty(), Optional.empty())));
+            Brief.archiveInfo(newest, Optional.empty(), Optional.empty(), Optional.empty())));
   }
 
   @Test
@@ -107,10 +107,10 @@ class ChangePrimaryPlanTest {
 
   @Test
   void anArchiveFurtherBehindIsRefusedUnlessTheGapIsAccepted() throws Exception {
-    RefusedException refused =
-        catchThrowableOfType(RefusedException.class, () -> choose(300, false));
-    assertThat(refused.refusal().found()).contains("5m");
-    assertThat(refused.refusal().next()).contains("replicate log0 --to a1", "--accept-gap");
+    BackstayException refused =
+        catchThrowableOfType(BackstayException.class, () -> choose(300, false));
+    assertThat(refused.error().found()).contains("5m");
+    assertThat(refused.error().next()).contains("replicate log0 --to a1", "--accept-gap");
     assertThat(choose(300, true).gapSeconds()).contains(300L);
   }
 }

@@ -4,20 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.backstay.model.CatalogMark;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
 import io.backstay.model.Compression;
-import io.backstay.model.History;
-import io.backstay.model.LogPlan;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ReleaseOn;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
@@ -44,8 +44,8 @@ class AddVolumePlanTest {
     return new ServerRecord(name, role, node, name + ":1", "");
   }
 
-  private static ProtectionRecord record(long bytes, String storage, String... archives) {
-    return ProtectionRecord.builder()
+  private static VolumeRecord record(long bytes, String storage, String... archives) {
+    return VolumeRecord.builder()
         .version(1)
         .volume("vol0")
         .kind(VolumeKind.PLAIN)
@@ -59,7 +59,7 @@ class AddVolumePlanTest {
 
   private static CatalogView group(ServerRecord... servers) {
     return Brief.catalogView(
-        new CatalogMark(new History("0000000a", List.of()), 1),
+        new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
         List.of(servers),
@@ -68,23 +68,23 @@ class AddVolumePlanTest {
         List.of());
   }
 
-  private static void assertRefused(RefusalCode code, ThrowingCallable choice) {
+  private static void assertRefused(ErrorCode code, ThrowingCallable choice) {
     assertThatThrownBy(choice)
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
 
-  private static AddVolumePlan.Wanted wanted(String node, String storage, String... archives) {
+  private static AddVolumePlan.Request wanted(String node, String storage, String... archives) {
     return wanted(VolumeKind.PLAIN, node, storage, Optional.empty(), archives);
   }
 
-  private static AddVolumePlan.Wanted wanted(
+  private static AddVolumePlan.Request wanted(
       VolumeKind kind,
       String node,
       String storage,
-      Optional<AddVolumePlan.WantedLog> log,
+      Optional<AddVolumePlan.LogRequest> log,
       String... archives) {
-    return new AddVolumePlan.Wanted(
+    return new AddVolumePlan.Request(
         "vol0",
         kind,
         Optional.ofNullable(node),
@@ -105,21 +105,20 @@ class AddVolumePlanTest {
     assertThat(AddVolumePlan.servers(group(S0, A0), wanted(null, null), Set.of()).archives())
         .containsExactly(A0);
     assertRefused(
-        RefusalCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted(null, null), Set.of()));
+        ErrorCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted(null, null), Set.of()));
     assertRefused(
-        RefusalCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted("n0", "s1"), Set.of()));
+        ErrorCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted("n0", "s1"), Set.of()));
     assertRefused(
-        RefusalCode.UNKNOWN_SERVER,
-        () -> AddVolumePlan.servers(view, wanted("n9", null), Set.of()));
+        ErrorCode.UNKNOWN_SERVER, () -> AddVolumePlan.servers(view, wanted("n9", null), Set.of()));
     assertRefused(
-        RefusalCode.UNKNOWN_SERVER,
+        ErrorCode.UNKNOWN_SERVER,
         () -> AddVolumePlan.servers(view, wanted("n0", null, "a9"), Set.of()));
     assertThat(
             AddVolumePlan.servers(group(S0, A0, A1), wanted(null, null), Set.of("a0")).archives())
         .as("one of several, which answers")
         .containsExactly(A1);
     assertRefused(
-        RefusalCode.UNKNOWN_SERVER,
+        ErrorCode.UNKNOWN_SERVER,
         () -> AddVolumePlan.servers(group(S0), wanted(null, null), Set.of()));
   }
 
@@ -127,24 +126,26 @@ class AddVolumePlanTest {
   void noServerNeedsToBeNamedOnASingleHost() throws Exception {
     CatalogView view =
         group(server("a1", Role.ARCHIVE, "n0"), A0, server("s1", Role.STORAGE, "n0"), S0, P0);
-    AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted(null, null), Set.of());
-    assertThat(parties.taking()).containsExactly("s0", "a0");
+    AddVolumePlan.ServerAssignment serverAssignment =
+        AddVolumePlan.servers(view, wanted(null, null), Set.of());
+    assertThat(serverAssignment.initialServers()).containsExactly("s0", "a0");
   }
 
-  private static AddVolumePlan add(DeviceFacts facts, ProtectionRecord existing, String... knowing)
-      throws RefusedException {
+  private static AddVolumePlan add(DeviceInfo info, VolumeRecord existing, String... knowing)
+      throws BackstayException {
     return AddVolumePlan.choose(
         HEAD,
         wanted(null, null),
-        new AddVolumePlan.Parties(S0, List.of(A0), List.of()),
-        found(facts, Optional.empty()),
+        new AddVolumePlan.ServerAssignment(S0, List.of(A0), List.of()),
+        found(info, Optional.empty()),
         Optional.ofNullable(existing),
         Set.of(knowing));
   }
 
-  private static Optional<AddVolumePlan.WantedLog> log(Integer cutSeconds, Shipping shipping) {
+  private static Optional<AddVolumePlan.LogRequest> log(
+      Integer cutSeconds, ShippingSettings shipping) {
     return Optional.of(
-        new AddVolumePlan.WantedLog(
+        new AddVolumePlan.LogRequest(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
@@ -154,12 +155,12 @@ class AddVolumePlanTest {
   }
 
   private static AddVolumePlan addLogged(
-      AddVolumePlan.Wanted wanted, ProtectionRecord existing, ServerRecord... servers)
-      throws RefusedException {
+      AddVolumePlan.Request request, VolumeRecord existing, ServerRecord... servers)
+      throws BackstayException {
     return AddVolumePlan.choose(
         HEAD,
-        wanted,
-        AddVolumePlan.servers(group(servers), wanted, Set.of()),
+        request,
+        AddVolumePlan.servers(group(servers), request, Set.of()),
         found(device(1 << 30), Optional.of(device(1 << 30))),
         Optional.ofNullable(existing),
         Set.of("s0"));
@@ -167,21 +168,25 @@ class AddVolumePlanTest {
 
   @Test
   void theLogGoesThroughAllProxiesUnlessSomeAreNamed() throws Exception {
-    var usual = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE));
+    var usual = wanted(VolumeKind.LOGGED, null, null, log(null, ShippingSettings.NONE));
     AddVolumePlan plan = addLogged(usual, null, S0, P1, P0, A0);
-    assertThat(plan.record().shipping()).contains(Shipping.by(List.of("p0", "p1")));
+    assertThat(plan.record().shipping()).contains(ShippingSettings.defaults(List.of("p0", "p1")));
     assertThat(plan.record().log().orElseThrow().cutInterval()).isEqualTo(Duration.ofSeconds(5));
     assertThat(plan.servers()).as("proxies learn of it with its log").containsExactly("s0", "a0");
-    assertThat(plan.words()).endsWith("(logged) on s0, a0, sending its log through p0, p1");
+    assertThat(plan.description()).endsWith("(logged) on s0, a0, sending its log through p0, p1");
 
-    Shipping wish =
-        new Shipping(
-            List.of("p1"), ReleaseOn.ARCHIVE, Compression.parse("zstd:3"), 100 << 20, 50L << 20);
+    ShippingSettings wish =
+        new ShippingSettings(
+            List.of("p1"),
+            LogReleasePolicy.ARCHIVE,
+            Compression.parse("zstd:3"),
+            100 << 20,
+            50L << 20);
     var named = wanted(VolumeKind.LOGGED, null, null, log(60, wish));
-    ProtectionRecord record = addLogged(named, null, S0, P0, P1, A0).record();
+    VolumeRecord record = addLogged(named, null, S0, P0, P1, A0).record();
     assertThat(record.shipping()).contains(wish);
     assertThat(record.log().orElseThrow().cutInterval()).isEqualTo(Duration.ofMinutes(1));
-    assertRefused(RefusalCode.UNKNOWN_SERVER, () -> addLogged(named, null, S0, P0, A0));
+    assertRefused(ErrorCode.UNKNOWN_SERVER, () -> addLogged(named, null, S0, P0, A0));
   }
 
   @Test
@@ -193,18 +198,20 @@ class AddVolumePlanTest {
   /** Rule H7. */
   @Test
   void allCopiesGetTheLogOrEachBackupOfAPlainVolume() throws Exception {
-    var logged = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE), "a0", "a1");
+    var logged =
+        wanted(VolumeKind.LOGGED, null, null, log(null, ShippingSettings.NONE), "a0", "a1");
     assertThat(addLogged(logged, null, S0, P0, A0, A1).record().archives())
         .containsExactly("a0", "a1");
-    ProtectionRecord plain = addLogged(wanted(null, null, "a0", "a1"), null, S0, A0, A1).record();
+    VolumeRecord plain = addLogged(wanted(null, null, "a0", "a1"), null, S0, A0, A1).record();
     assertThat(plain.archives()).containsExactly("a0");
     assertThat(plain.replicas()).containsExactly("a1");
   }
 
   @Test
   void theFirstOfSeveralArchivesIsThePrimary() throws Exception {
-    var wanted = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE), "a1", "a0");
-    AddVolumePlan plan = addLogged(wanted, null, S0, P0, A0, A1);
+    var request =
+        wanted(VolumeKind.LOGGED, null, null, log(null, ShippingSettings.NONE), "a1", "a0");
+    AddVolumePlan plan = addLogged(request, null, S0, P0, A0, A1);
     assertThat(plan.record().archives()).containsExactly("a1", "a0");
     assertThat(plan.record().primary()).isEqualTo("a1");
     assertThat(plan.servers()).containsExactly("s0", "a1", "a0");
@@ -212,40 +219,41 @@ class AddVolumePlanTest {
 
   @Test
   void aHalfRegisteredVolumeKeepsItsProxiesUnlessOthersAreNamed() throws Exception {
-    var usual = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE));
-    ProtectionRecord existing = addLogged(usual, null, S0, P0, A0).record();
+    var usual = wanted(VolumeKind.LOGGED, null, null, log(null, ShippingSettings.NONE));
+    VolumeRecord existing = addLogged(usual, null, S0, P0, A0).record();
     AddVolumePlan plan = addLogged(usual, existing, S0, P0, P1, A0);
     assertThat(plan.record()).isEqualTo(existing);
     assertThat(plan.servers()).containsExactly("a0");
-    var other = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.by(List.of("p1"))));
-    assertRefused(RefusalCode.ALREADY_EXISTS, () -> addLogged(other, existing, S0, P0, P1, A0));
+    var other =
+        wanted(VolumeKind.LOGGED, null, null, log(null, ShippingSettings.defaults(List.of("p1"))));
+    assertRefused(ErrorCode.ALREADY_EXISTS, () -> addLogged(other, existing, S0, P0, P1, A0));
   }
 
-  private static DeviceFacts device(long bytes) {
-    return new DeviceFacts("/dev/x", DeviceFacts.Kind.BLOCK_DEVICE, bytes, "8:1", false);
+  private static DeviceInfo device(long bytes) {
+    return new DeviceInfo("/dev/x", DeviceInfo.Kind.BLOCK_DEVICE, bytes, "8:1", false);
   }
 
   @Test
   void aLogThatIsTooSmallIsRefusedWithTheMinimumSize() {
-    AddVolumePlan.WantedLog wanted =
-        new AddVolumePlan.WantedLog(
+    AddVolumePlan.LogRequest wanted =
+        new AddVolumePlan.LogRequest(
             Optional.empty(),
             Optional.of(100L << 20),
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
-            Shipping.NONE);
-    assertThatThrownBy(() -> LogSizes.plan(wanted, DeviceFacts.absent("/log"), 1 << 30))
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e ->
-            assertThat(e.refusal().next()).isEqualTo("give a larger --log-size, 257M at least"));
+            ShippingSettings.NONE);
+    assertThatThrownBy(() -> LogSizes.plan(wanted, DeviceInfo.absent("/log"), 1 << 30))
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(
+            e -> assertThat(e.error().next()).isEqualTo("give a larger --log-size, 257M at least"));
   }
 
   @Test
   void aSmallVolumeTakesLittleMemoryAndDisk() throws Exception {
-    AddVolumePlan.WantedLog wanted = log(null, Shipping.NONE).orElseThrow();
-    LogPlan small = LogSizes.plan(wanted, DeviceFacts.absent("/log"), 16L << 20);
-    LogPlan large = LogSizes.plan(wanted, DeviceFacts.absent("/log"), 10L << 30);
+    AddVolumePlan.LogRequest wanted = log(null, ShippingSettings.NONE).orElseThrow();
+    WriteLogConfig small = LogSizes.plan(wanted, DeviceInfo.absent("/log"), 16L << 20);
+    WriteLogConfig large = LogSizes.plan(wanted, DeviceInfo.absent("/log"), 10L << 30);
     assertThat(List.of(small.tailBytes() >> 20, small.sizeBytes() >> 20)).containsExactly(8L, 128L);
     assertThat(List.of(large.tailBytes() >> 20, large.sizeBytes() >> 20))
         .containsExactly(64L, 1280L);
@@ -257,50 +265,50 @@ class AddVolumePlanTest {
     assertThat(plan.record()).isEqualTo(record(1024, "s0", "a0"));
     assertThat(plan.servers()).containsExactly("s0", "a0");
     assertThat(plan.begun()).isFalse();
-    assertRefused(RefusalCode.NOT_FOUND, () -> add(DeviceFacts.absent("/dev/x"), null));
-    assertRefused(RefusalCode.BAD_INPUT, () -> add(device(0), null));
-    assertRefused(RefusalCode.BAD_INPUT, () -> add(device(1000), null));
+    assertRefused(ErrorCode.NOT_FOUND, () -> add(DeviceInfo.absent("/dev/x"), null));
+    assertRefused(ErrorCode.BAD_INPUT, () -> add(device(0), null));
+    assertRefused(ErrorCode.BAD_INPUT, () -> add(device(1000), null));
     assertThatThrownBy(() -> add(device(1000), null))
-        .asInstanceOf(type(RefusedException.class))
-        .satisfies(e -> assertThat(e.refusal().next()).contains("truncate -s %512 /dev/x"));
+        .asInstanceOf(type(BackstayException.class))
+        .satisfies(e -> assertThat(e.error().next()).contains("truncate -s %512 /dev/x"));
   }
 
   @Test
   void aHalfRegisteredVolumeIsCompletedWithItsExistingRecord() throws Exception {
-    ProtectionRecord existing = record(4096, "s0", "a0");
+    VolumeRecord existing = record(4096, "s0", "a0");
     AddVolumePlan plan = add(device(8192), existing, "s0");
     assertThat(plan.servers()).containsExactly("a0");
     assertThat(plan.record()).isEqualTo(existing);
     assertThat(plan.begun()).isTrue();
-    assertRefused(RefusalCode.ALREADY_EXISTS, () -> add(device(8192), existing, "s0", "a0"));
+    assertRefused(ErrorCode.ALREADY_EXISTS, () -> add(device(8192), existing, "s0", "a0"));
     assertRefused(
-        RefusalCode.ALREADY_EXISTS, () -> add(device(8192), record(4096, "s1", "a0"), "s0"));
+        ErrorCode.ALREADY_EXISTS, () -> add(device(8192), record(4096, "s1", "a0"), "s0"));
   }
 
-  private static ClearVolumePlan clear(ProtectionRecord record, String... knowing)
-      throws RefusedException {
+  private static ClearVolumePlan clear(VolumeRecord record, String... knowing)
+      throws BackstayException {
     return ClearVolumePlan.choose(HEAD, record, Set.of(knowing), List.of());
   }
 
   /** An archive that may refuse is asked before the storage deletes anything. */
   @Test
   void aVolumeIsClearedAtItsArchivesFirst() throws Exception {
-    ProtectionRecord record = record(4096, "s0", "a0", "a1");
+    VolumeRecord record = record(4096, "s0", "a0", "a1");
     assertThat(clear(record, "s0", "a0", "a1", "s1").servers()).containsExactly("a0", "a1", "s0");
     assertThat(clear(record, "s0").servers()).containsExactly("s0");
     assertThat(ClearVolumePlan.choose(HEAD, record, Set.of("s0", "a0"), List.of("a2")).servers())
         .as("a copy that was left at an archive goes, too")
         .containsExactly("a2", "a0", "s0");
-    assertThat(clear(record).words())
+    assertThat(clear(record).description())
         .isEqualTo("vol0 no longer exists on any server: remove its record");
   }
 
   /** As long as the storage has the volume, it reports it to every proxy (rule M3). */
   @Test
   void proxiesRemoveAVolumeAfterItsStorageDoes() throws Exception {
-    ProtectionRecord plain = record(4096, "s0", "a0", "a1");
-    ProtectionRecord logged =
-        ProtectionRecord.builder()
+    VolumeRecord plain = record(4096, "s0", "a0", "a1");
+    VolumeRecord logged =
+        VolumeRecord.builder()
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
@@ -310,14 +318,14 @@ class AddVolumePlanTest {
             .archives(plain.archives())
             .primary("a0")
             .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
-            .shipping(Optional.of(Shipping.by(List.of("p1", "p0"))))
+            .shipping(Optional.of(ShippingSettings.defaults(List.of("p1", "p0"))))
             .build();
     assertThat(clear(logged, "s0", "a0", "a1").servers())
         .containsExactly("a0", "a1", "s0", "p1", "p0");
     assertThat(clear(logged).servers()).containsExactly("p1", "p0");
   }
 
-  private static AddVolumePlan.Found found(DeviceFacts device, Optional<DeviceFacts> log) {
-    return new AddVolumePlan.Found(device, SourceIdentity.UNKNOWN, log);
+  private static AddVolumePlan.InspectedPaths found(DeviceInfo device, Optional<DeviceInfo> log) {
+    return new AddVolumePlan.InspectedPaths(device, SourceIdentity.UNKNOWN, log);
   }
 }

@@ -3,18 +3,18 @@ package io.backstay.workflow.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceFacts;
-import io.backstay.seam.DeviceFacts.Kind;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.DeviceInfo.Kind;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 
 /** The next record of a volume; a pure function (rules F1, M3). */
 class SetVolumePlanTest {
-  private static final ProtectionRecord RECORD =
-      ProtectionRecord.builder()
+  private static final VolumeRecord RECORD =
+      VolumeRecord.builder()
           .version(1)
           .volume("vol0")
           .kind(VolumeKind.LOGGED)
@@ -39,7 +39,7 @@ class SetVolumePlanTest {
           .archives(List.of("a0"))
           .primary("a0")
           .log(Optional.of(Brief.logPlan("/log", 1 << 30, 1 << 26)))
-          .shipping(Optional.of(Shipping.by(List.of("p0", "p1"))))
+          .shipping(Optional.of(ShippingSettings.defaults(List.of("p0", "p1"))))
           .build();
 
   private static CatalogView group() {
@@ -48,7 +48,7 @@ class SetVolumePlanTest {
             .map(name -> new ServerRecord(name, Role.PROXY, "n0", name + ":1", ""))
             .toList();
     return Brief.catalogView(
-        new CatalogMark(new History("0000000a", List.of()), 1),
+        new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
         proxies,
@@ -57,9 +57,9 @@ class SetVolumePlanTest {
         List.of());
   }
 
-  private static Optional<Reply.VolumeFacts> at(long version) {
+  private static Optional<Reply.VolumeInfo> at(long version) {
     return Optional.of(
-        new Reply.VolumeFacts(
+        new Reply.VolumeInfo(
             "vol0",
             VolumeKind.LOGGED,
             4096,
@@ -73,10 +73,9 @@ class SetVolumePlanTest {
             Optional.empty()));
   }
 
-  private static SetVolumePlan by(ProtectionRecord record, String... proxies)
-      throws RefusedException {
-    VolumeSettings.Wanted wanted =
-        new VolumeSettings.Wanted(
+  private static SetVolumePlan by(VolumeRecord record, String... proxies) throws BackstayException {
+    VolumeSettings.Update update =
+        new VolumeSettings.Update(
             Optional.of(List.of(proxies)),
             Optional.empty(),
             Optional.empty(),
@@ -84,10 +83,10 @@ class SetVolumePlanTest {
             Optional.empty(),
             Optional.empty(),
             Optional.empty());
-    return SetVolumePlan.choose(new Plan.Head(true), group(), record, wanted, at(1));
+    return SetVolumePlan.choose(new Plan.Head(true), group(), record, update, at(1));
   }
 
-  private static Shipping shipping(SetVolumePlan plan) {
+  private static ShippingSettings shipping(SetVolumePlan plan) {
     return plan.record().shipping().orElseThrow();
   }
 
@@ -97,7 +96,7 @@ class SetVolumePlanTest {
     SetVolumePlan without = by(RECORD, "p1");
     assertThat(shipping(without).proxies()).containsExactly("p1");
     assertThat(shipping(without).formerProxies()).containsExactly("p0");
-    assertThat(without.words()).isEqualTo("set proxy from p0, p1 to p1 of vol0");
+    assertThat(without.description()).isEqualTo("set proxy from p0, p1 to p1 of vol0");
     SetVolumePlan another = by(without.record(), "p2");
     assertThat(shipping(another).formerProxies()).containsExactly("p1", "p0");
     SetVolumePlan back = by(another.record(), "p0", "p2");
@@ -116,7 +115,7 @@ class SetVolumePlanTest {
     assertThat(shipping(by(RECORD, "p1", "p0")).formerProxies()).isEmpty();
     SetVolumePlan same = by(RECORD, "p0", "p1");
     assertThat(same.known()).isTrue();
-    assertThat(same.words()).isEqualTo("vol0 already has these settings");
+    assertThat(same.description()).isEqualTo("vol0 already has these settings");
     // An earlier run wrote the record and was then interrupted.
     SetVolumePlan rest = by(by(RECORD, "p1").record(), "p1");
     assertThat(rest.known()).isFalse();
@@ -126,8 +125,8 @@ class SetVolumePlanTest {
 
   @Test
   void aVolumeThatItsStorageDoesNotKnowIsAddedFirst() {
-    VolumeSettings.Wanted nothing =
-        new VolumeSettings.Wanted(
+    VolumeSettings.Update nothing =
+        new VolumeSettings.Update(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
@@ -137,18 +136,18 @@ class SetVolumePlanTest {
             Optional.empty());
     assertThatThrownBy(() ->
             SetVolumePlan.choose(new Plan.Head(true), group(), RECORD, nothing, Optional.empty()))
-        .isInstanceOf(RefusedException.class)
+        .isInstanceOf(BackstayException.class)
         .hasMessageContaining("the volume was not fully added");
   }
 
   private static final SourceIdentity DISK = new SourceIdentity("serial 1", "fs 1");
 
   private static SetVolumePlan at(VolumeKind kind, SourceIdentity found, long sizeBytes)
-      throws RefusedException {
-    ProtectionRecord record =
+      throws BackstayException {
+    VolumeRecord record =
         kind == VolumeKind.LOGGED
             ? RECORD.withSource("/dev/x", DISK)
-            : ProtectionRecord.builder()
+            : VolumeRecord.builder()
                 .version(1)
                 .volume("vol0")
                 .kind(kind)
@@ -159,24 +158,24 @@ class SetVolumePlanTest {
                 .primary("a0")
                 .build()
                 .withSource("/dev/x", DISK);
-    DeviceFacts facts =
+    DeviceInfo info =
         sizeBytes == 0
-            ? DeviceFacts.absent("/dev/y")
-            : new DeviceFacts("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
+            ? DeviceInfo.absent("/dev/y")
+            : new DeviceInfo("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
     return SetVolumePlan.chooseDevice(
         new Plan.Head(true),
         record,
         "s0",
-        new Reply.DeviceFound(facts, found, Optional.empty()),
+        new Reply.DeviceFound(info, found, Optional.empty()),
         Map.of("s0", at(2).orElseThrow()),
         Optional.empty());
   }
 
-  private static RefusalCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {
+  private static ErrorCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {
     try {
-      throw new AssertionError(at(kind, found, sizeBytes).words());
-    } catch (RefusedException e) {
-      return e.refusal().code();
+      throw new AssertionError(at(kind, found, sizeBytes).description());
+    } catch (BackstayException e) {
+      return e.error().code();
     }
   }
 
@@ -188,10 +187,10 @@ class SetVolumePlanTest {
     assertThat(moved.record().device()).isEqualTo("/dev/y");
     assertThat(moved.record().version()).isEqualTo(3);
     assertThat(at(VolumeKind.PLAIN, other, 8192).record().source()).isEqualTo(other);
-    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(RefusalCode.SOURCE_REPLACED);
+    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(ErrorCode.SOURCE_REPLACED);
     assertThat(refusal(VolumeKind.LOGGED, SourceIdentity.UNKNOWN, 4096))
-        .isEqualTo(RefusalCode.SOURCE_REPLACED);
-    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(RefusalCode.SOURCE_TOO_SMALL);
-    assertThat(refusal(VolumeKind.PLAIN, other, 0)).isEqualTo(RefusalCode.NOT_FOUND);
+        .isEqualTo(ErrorCode.SOURCE_REPLACED);
+    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(ErrorCode.SOURCE_TOO_SMALL);
+    assertThat(refusal(VolumeKind.PLAIN, other, 0)).isEqualTo(ErrorCode.NOT_FOUND);
   }
 }

@@ -1,21 +1,21 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketKey;
-import io.backstay.bucket.ObjectLocks;
+import io.backstay.bucket.EncryptedBucket;
+import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.PointUploads;
 import io.backstay.bucket.SeriesName;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BackstayException;
 import io.backstay.model.BucketSettings;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
-import io.backstay.wire.BucketFacts;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.wire.BucketInfo;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -37,148 +37,160 @@ import java.util.stream.Collectors;
  * restarted from a copy, therefore begins new series and never touches the old ones (rule Q10).
  */
 final class AttachedBucket {
-  private static final String NOTES = "bucket";
+  private static final String STATE_FILE = "bucket";
   private static final String MEDIUM = "medium";
   private static final String SERIES = "series-";
 
   /**
    * @param acknowledged objects that were hidden before this time are no longer reported
-   * @param volumes see {@link BucketFacts#volumes}
+   * @param volumes see {@link BucketInfo#volumes}
    */
-  private record Notes(
+  private record State(
       String identity,
       Instant acknowledged,
-      Optional<BucketFacts.Check> check,
+      Optional<BucketInfo.CheckResult> check,
       Map<String, Instant> volumes,
-      BucketFacts.Usage usage) {}
+      BucketInfo.Usage usage) {}
 
   /** The connection that belongs to one version of the settings. */
-  private record Link(BucketSettings settings, Bucket bucket, PointIndex index) {}
+  private record StoreConnection(
+      BucketSettings settings, EncryptedBucket bucket, PointIndex index) {}
 
-  private final StateFiles files;
-  private final Buckets.Group group;
-  private final Time time;
-  private final MeteredStore.Meter meter;
-  private final Map<String, Series> series = new ConcurrentHashMap<>();
-  private final Guard changing = new Guard();
-  private volatile Notes notes;
-  private volatile Link link;
+  private final StateFileStore files;
+  private final BucketRegistry.GroupAccess group;
+  private final Env env;
+  private final MeteredObjectStore.UsageMeter meter;
+  private final Map<String, SeriesStore> series = new ConcurrentHashMap<>();
+  private final CloseableLock changeLock = new CloseableLock();
+  private volatile State state;
+  private volatile StoreConnection connection;
   private volatile String medium;
-  private volatile Optional<GroupCopies> copies = Optional.empty();
+  private volatile Optional<GroupFileUploader> copies = Optional.empty();
 
-  AttachedBucket(StateFiles files, BucketSettings settings, Buckets.Group group, Time time)
+  AttachedBucket(
+      StateFileStore files, BucketSettings settings, BucketRegistry.GroupAccess group, Env env)
       throws IOException {
     this.files = files;
     this.group = group;
-    this.time = time;
-    Optional<Notes> earlier = files.read(NOTES, Notes.class);
-    this.meter = new MeteredStore.Meter(earlier.map(Notes::usage), time);
-    this.link = link(settings);
-    this.notes =
+    this.env = env;
+    Optional<State> earlier = files.read(STATE_FILE, State.class);
+    this.meter = new MeteredObjectStore.UsageMeter(earlier.map(State::usage), env);
+    this.connection = connection(settings);
+    this.state =
         earlier.orElse(
-            new Notes(
-                link.bucket.newId(), Instant.EPOCH, Optional.empty(), Map.of(), meter.usage()));
-    if (earlier.isEmpty()) files.write(NOTES, notes);
+            new State(
+                connection.bucket.newId(),
+                Instant.EPOCH,
+                Optional.empty(),
+                Map.of(),
+                meter.usage()));
+    if (earlier.isEmpty()) files.write(STATE_FILE, state);
     this.medium = files.read(MEDIUM, String.class).orElse("");
     for (String name : files.names(SERIES))
-      Series.in(files.child(name), () -> medium, time)
+      SeriesStore.open(files.child(name), () -> medium, env)
           .ifPresent(one -> series.put(one.name().id(), one));
   }
 
-  private Link link(BucketSettings settings) {
-    Bucket bucket =
-        new Bucket(
-            new MeteredStore(group.store(settings), meter), new BucketKey(settings.key()), time);
-    return new Link(settings, bucket, new PointIndex(bucket));
+  private StoreConnection connection(BucketSettings settings) {
+    EncryptedBucket bucket =
+        new EncryptedBucket(
+            new MeteredObjectStore(group.store(settings), meter),
+            new BucketKey(settings.key()),
+            env);
+    return new StoreConnection(settings, bucket, new PointIndex(bucket));
   }
 
   /** Running operations keep the old connection until their next attempt. */
-  void use(BucketSettings settings) {
-    link = link(settings);
-    series.values().forEach(one -> one.trouble = Optional.empty());
+  void applySettings(BucketSettings settings) {
+    connection = connection(settings);
+    series.values().forEach(one -> one.error = Optional.empty());
   }
 
   BucketSettings settings() {
-    return link.settings;
+    return connection.settings;
   }
 
-  Bucket bucket() {
-    return link.bucket;
+  EncryptedBucket bucket() {
+    return connection.bucket;
   }
 
   /** Whether an operator has allowed the group to write in its current history (rule Q7). */
   boolean isWritable() {
-    return group.history().equals(Optional.of(settings().history()));
+    return group.historyId().equals(Optional.of(settings().history()));
   }
 
   /** Checks what every change needs, and returns the locks to use for it. */
-  ObjectLocks beginWriting() throws RefusedException, IOException {
+  ObjectLockPolicy beginWriting() throws BackstayException, IOException {
     requireWritable();
-    identify();
-    return new ObjectLocks(bucket(), settings().lock());
+    verifyMarker();
+    return new ObjectLockPolicy(bucket(), settings().lock());
   }
 
   /** Checks the bucket's marker. From then on, all series use the medium that it names. */
-  void identify() throws IOException {
-    observe(bucket().requireMarker());
+  void verifyMarker() throws IOException {
+    recordMedium(bucket().requireMarker());
   }
 
-  private void observe(String found) throws IOException {
-    try (var _ = changing.hold()) {
+  private void recordMedium(String found) throws IOException {
+    try (var _ = changeLock.acquire()) {
       if (!found.equals(medium)) files.write(MEDIUM, found);
       medium = found;
     }
   }
 
-  void requireWritable() throws RefusedException {
+  void requireWritable() throws BackstayException {
     if (isWritable()) return;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the group only reads the bucket " + settings().name())
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the group only reads the bucket " + settings().name())
             .found("the group was restarted from a copy, which may be a rehearsal")
             .next("if the original group is gone: backstay bucket resume " + settings().name()));
   }
 
   /** Uploads the kit and the catalog if they have changed. Data may go out only after this. */
-  GroupCopies updateGroupCopies(ObjectLocks locks) throws IOException, InterruptedException {
-    GroupCopies current = groupCopies();
+  GroupFileUploader updateGroupCopies(ObjectLockPolicy locks)
+      throws IOException, InterruptedException {
+    GroupFileUploader current = groupCopies();
     current.update(bucket(), locks, group.kit(), group.catalog());
     return current;
   }
 
-  GroupCopies groupCopies() throws IOException {
+  GroupFileUploader groupCopies() throws IOException {
     String writer =
-        bucket().key().pseudonym(String.join(" ", notes.identity, settings().history(), medium));
-    try (var _ = changing.hold()) {
+        bucket().key().pseudonym(String.join(" ", state.identity, settings().history(), medium));
+    try (var _ = changeLock.acquire()) {
       if (copies.filter(one -> one.writer().equals(writer)).isEmpty())
-        copies = Optional.of(new GroupCopies(files, writer));
+        copies = Optional.of(new GroupFileUploader(files, writer));
       return copies.orElseThrow();
     }
   }
 
-  private SeriesName nameOf(ProtectionRecord volume) {
+  private SeriesName nameOf(VolumeRecord volume) {
     BucketKey key = bucket().key();
     String owner =
         "%s %s %s %d"
             .formatted(
-                notes.identity, settings().history(), volume.volume(), volume.born().orElse(0L));
+                state.identity,
+                settings().history(),
+                volume.volume(),
+                volume.createdVersion().orElse(0L));
     return new SeriesName(key.pseudonym(volume.volume()), key.pseudonym(owner));
   }
 
   /** The series to which this archive uploads the volume, if it has begun one. */
-  Optional<Series> find(ProtectionRecord volume) {
+  Optional<SeriesStore> findSeries(VolumeRecord volume) {
     return Optional.ofNullable(series.get(nameOf(volume).id()));
   }
 
-  /** Like {@link #find}, but begins the series if necessary. */
-  Series seriesOf(ProtectionRecord volume) throws IOException {
+  /** Like {@link #findSeries}, but begins the series if necessary. */
+  SeriesStore findOrCreateSeries(VolumeRecord volume) throws IOException {
     SeriesName name = nameOf(volume);
-    try (var _ = changing.hold()) {
+    try (var _ = changeLock.acquire()) {
       if (!series.containsKey(name.id())) {
         var first =
-            SeriesState.begin(
-                name, volume.volume(), volume.born().orElse(0L), settings().history());
+            SeriesState.initial(
+                name, volume.volume(), volume.createdVersion().orElse(0L), settings().history());
         series.put(
-            name.id(), Series.in(files.child(SERIES + name.id()), first, () -> medium, time));
+            name.id(), SeriesStore.open(files.child(SERIES + name.id()), first, () -> medium, env));
       }
       return series.get(name.id());
     }
@@ -188,23 +200,25 @@ final class AttachedBucket {
    * The volume's points in all series, oldest first. If a gid was uploaded more than once, this
    * archive's best upload comes first, or else the one that the store received first.
    */
-  List<PointUploads> points(ProtectionRecord volume)
-      throws RefusedException, IOException, InterruptedException {
-    Link now = link;
-    observe(now.bucket.medium().orElse(medium));
+  List<PointUploads> points(VolumeRecord volume)
+      throws BackstayException, IOException, InterruptedException {
+    StoreConnection now = connection;
+    recordMedium(now.bucket.findMedium().orElse(medium));
     SeriesName own = nameOf(volume);
-    Optional<Series> mine = find(volume);
+    Optional<SeriesStore> mine = findSeries(volume);
     Set<String> best =
         mine.isEmpty()
             ? Set.of()
-            : mine.get().look().best().stream().map(Upload::id).collect(Collectors.toSet());
+            : mine.get().readUploads().bestPerPoint().stream()
+                .map(UploadRecord::id)
+                .collect(Collectors.toSet());
     Predicate<ObjectStore.Entry> isTrusted =
         entry ->
-            entry.object().name().startsWith(own.records())
+            entry.object().name().startsWith(own.recordPrefix())
                 || now.settings.before().map(entry.received()::isBefore).orElse(true);
     Map<Long, List<StoredPoint>> byGid =
         now.index.list(own.volume(), isTrusted).points().stream()
-            .filter(one -> one.record().born() == volume.born().orElse(0L))
+            .filter(one -> one.record().createdVersion() == volume.createdVersion().orElse(0L))
             .collect(
                 Collectors.groupingBy(
                     one -> one.record().point().gid(), TreeMap::new, Collectors.toList()));
@@ -222,48 +236,49 @@ final class AttachedBucket {
   /** The end of a point's protection, given the shortest lock among its own objects (rule Q8). */
   Optional<Instant> protectedUntil(Optional<Instant> ofObjects) {
     try {
-      return ObjectLocks.earlier(ofObjects, groupCopies().lockedUntil())
-          .filter(time.now()::isBefore);
+      return ObjectLockPolicy.earlierExpiry(ofObjects, groupCopies().lockedUntil())
+          .filter(env.now()::isBefore);
     } catch (IOException e) {
       return Optional.empty();
     }
   }
 
-  Optional<BucketFacts.Check> lastCheck() {
-    return notes.check;
+  Optional<BucketInfo.CheckResult> lastCheck() {
+    return state.check;
   }
 
   Map<String, Instant> volumes() {
-    return notes.volumes;
+    return state.volumes;
   }
 
   Instant acknowledged() {
-    return notes.acknowledged;
+    return state.acknowledged;
   }
 
-  BucketFacts.Usage usage() {
+  BucketInfo.Usage usage() {
     return meter.usage();
   }
 
   void acknowledge(Instant now) throws IOException {
-    change(old -> new Notes(old.identity, now, old.check, old.volumes, meter.usage()));
+    updateState(old -> new State(old.identity, now, old.check, old.volumes, meter.usage()));
   }
 
-  void checked(BucketFacts.Check check, Map<String, Instant> volumes) throws IOException {
-    change(old ->
-        new Notes(old.identity, old.acknowledged, Optional.of(check), volumes, meter.usage()));
+  void recordCheck(BucketInfo.CheckResult check, Map<String, Instant> volumes) throws IOException {
+    updateState(old ->
+        new State(old.identity, old.acknowledged, Optional.of(check), volumes, meter.usage()));
   }
 
   /** A crash loses the count of the requests since the last call. */
   void saveUsage() throws IOException {
-    change(old -> new Notes(old.identity, old.acknowledged, old.check, old.volumes, meter.usage()));
+    updateState(
+        old -> new State(old.identity, old.acknowledged, old.check, old.volumes, meter.usage()));
   }
 
-  private void change(UnaryOperator<Notes> change) throws IOException {
-    try (var _ = changing.hold()) {
-      Notes next = change.apply(notes);
-      if (!next.equals(notes)) files.write(NOTES, next);
-      notes = next;
+  private void updateState(UnaryOperator<State> change) throws IOException {
+    try (var _ = changeLock.acquire()) {
+      State next = change.apply(state);
+      if (!next.equals(state)) files.write(STATE_FILE, next);
+      state = next;
     }
   }
 }

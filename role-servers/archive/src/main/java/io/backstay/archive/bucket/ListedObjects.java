@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.bucket.Bucket;
+import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.transfer.RangeHash;
@@ -29,7 +29,7 @@ final class ListedObjects {
   static ListedObjects of(ObjectStore store, String prefix) throws IOException {
     LongStream.Builder readable = LongStream.builder();
     LongStream.Builder cold = LongStream.builder();
-    Bucket.listOwn(
+    EncryptedBucket.listOwn(
         store,
         prefix,
         OBJECTS_MAX,
@@ -41,7 +41,7 @@ final class ListedObjects {
   }
 
   /** Whether the listing has this name with this size. Versions change if the bucket is copied. */
-  boolean has(ObjectRef object) {
+  boolean contains(ObjectRef object) {
     return Arrays.binarySearch(readable, hash(object)) >= 0;
   }
 

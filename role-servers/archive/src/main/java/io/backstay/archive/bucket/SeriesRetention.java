@@ -1,12 +1,12 @@
 package io.backstay.archive.bucket;
 
 import io.backstay.archive.images.PolicyHistory;
-import io.backstay.archive.retention.Retention;
+import io.backstay.archive.retention.RetentionEvaluator;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.wire.BucketFacts;
+import io.backstay.wire.BucketInfo;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -23,10 +23,10 @@ import java.util.stream.Stream;
  * chooses points as it does at an archive, and each chosen point keeps the uploads it is based on.
  */
 final class SeriesRetention {
-  private final Uploads uploads;
+  private final UploadGraph uploads;
   private final Instant now;
-  private final List<Upload> best;
-  private final Map<String, Uploads.Needs> needs;
+  private final List<UploadRecord> best;
+  private final Map<String, UploadGraph.ChainInfo> chainInfos;
 
   /**
    * Maps a restore point's gid to the reasons for keeping it. A point that no retention policy
@@ -34,22 +34,22 @@ final class SeriesRetention {
    */
   private final Map<Long, List<String>> reasons = new HashMap<>();
 
-  private final Set<String> wanted;
+  private final Set<String> retainedIds;
 
-  SeriesRetention(Uploads uploads, SeriesState state, Instant now) {
+  SeriesRetention(UploadGraph uploads, SeriesState state, Instant now) {
     this.uploads = uploads;
     this.now = now;
-    this.best = uploads.best();
-    this.needs = uploads.needs();
-    keep(state.inEffect(), why -> why);
-    for (PolicyHistory.Replaced former : state.policies().waiting(now))
+    this.best = uploads.bestPerPoint();
+    this.chainInfos = uploads.chainInfos();
+    keep(state.effectivePolicy(), reason -> reason);
+    for (PolicyHistory.ReplacedPolicy former : state.policies().inGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
-    this.wanted =
+    this.retainedIds =
         uploads.withBases(
             Stream.concat(
                     best.stream().filter(one -> reasons.containsKey(one.point().gid())),
-                    uploads.in(Upload.State.DRAFT).stream())
-                .map(Upload::id)
+                    uploads.inState(UploadRecord.State.DRAFT).stream())
+                .map(UploadRecord::id)
                 .toList());
   }
 
@@ -58,81 +58,84 @@ final class SeriesRetention {
    * deleted for being damaged either, because their objects may return.
    */
   private void keep(Optional<RetentionPolicy> policy, UnaryOperator<List<String>> explain) {
-    for (List<Upload> some : List.of(best, intact())) {
-      List<Point> points = some.stream().map(Upload::point).toList();
+    for (List<UploadRecord> some : List.of(best, intact())) {
+      List<Point> points = some.stream().map(UploadRecord::point).toList();
       Iterable<RemovalDecision> decisions =
           policy.isPresent()
-              ? Retention.decide(policy.get(), points, _ -> false)
+              ? RetentionEvaluator.decide(policy.get(), points, _ -> false)
               : points.stream()
                   .map(one -> RemovalDecision.of(one, List.of("no retention policy is set")))
                   .toList();
       for (RemovalDecision one : decisions)
-        if (one.stays()) reasons.putIfAbsent(one.gid(), explain.apply(one.reasons()));
+        if (one.isRetained()) reasons.putIfAbsent(one.gid(), explain.apply(one.reasons()));
     }
   }
 
-  private List<Upload> intact() {
-    return best.stream().filter(one -> needs.get(one.id()).isIntact()).toList();
+  private List<UploadRecord> intact() {
+    return best.stream().filter(one -> chainInfos.get(one.id()).isIntact()).toList();
   }
 
   /** The ids of the uploads that must stay, and must stay locked. */
-  Set<String> wanted() {
-    return wanted;
+  Set<String> retainedIds() {
+    return retainedIds;
   }
 
   /** What a retention run would do with each point now, oldest first. */
   List<RemovalDecision> decisions() {
     Set<String> locked =
-        uploads.withBases(uploads.all().stream().filter(this::isLocked).map(Upload::id).toList());
+        uploads.withBases(
+            uploads.all().stream().filter(this::isLocked).map(UploadRecord::id).toList());
     List<RemovalDecision> all = new ArrayList<>();
-    for (Upload one : best) {
-      List<String> why = reasons.get(one.point().gid());
-      if (why == null && isLocked(one))
-        why = List.of("locked until " + one.lockedUntil().orElseThrow());
-      if (why == null && (wanted.contains(one.id()) || locked.contains(one.id())))
-        why = List.of("needed by a later point");
-      all.add(RemovalDecision.of(one.point(), why == null ? List.of() : why));
+    for (UploadRecord one : best) {
+      List<String> reason = reasons.get(one.point().gid());
+      if (reason == null && isLocked(one))
+        reason = List.of("locked until " + one.lockedUntil().orElseThrow());
+      if (reason == null && (retainedIds.contains(one.id()) || locked.contains(one.id())))
+        reason = List.of("needed by a later point");
+      all.add(RemovalDecision.of(one.point(), reason == null ? List.of() : reason));
     }
     return all;
   }
 
-  private boolean isLocked(Upload upload) {
+  private boolean isLocked(UploadRecord upload) {
     return upload.lockedUntil().filter(now::isBefore).isPresent();
   }
 
-  Series.Summary summary() {
-    List<Upload> intact = intact();
+  SeriesStore.Summary summary() {
+    List<UploadRecord> intact = intact();
     Map<Boolean, Long> bytes =
         uploads.all().stream()
             .collect(
                 Collectors.partitioningBy(
-                    one -> wanted.contains(one.id()), Collectors.summingLong(Upload::bytes)));
+                    one -> retainedIds.contains(one.id()),
+                    Collectors.summingLong(UploadRecord::bytes)));
     Optional<Point> newest =
         intact.reversed().stream()
             .findFirst()
             .map(one ->
                 PointBuilder.builder(one.point())
-                    .storedBytes(needs.get(one.id()).bytes())
-                    .lockedUntil(needs.get(one.id()).lockedUntil())
+                    .storedBytes(chainInfos.get(one.id()).bytes())
+                    .lockedUntil(chainInfos.get(one.id()).lockedUntil())
                     .build());
-    return new Series.Summary(intact.size(), newest, bytes.get(true), bytes.get(false), damage());
+    return new SeriesStore.Summary(
+        intact.size(), newest, bytes.get(true), bytes.get(false), damage());
   }
 
   /** Only points that the policy keeps count, so that the finding ends when they expire. */
-  private Optional<BucketFacts.Damage> damage() {
-    List<Upload> damaged =
+  private Optional<BucketInfo.Damage> damage() {
+    List<UploadRecord> damaged =
         best.stream()
-            .filter(
-                one -> !needs.get(one.id()).isIntact() && reasons.containsKey(one.point().gid()))
+            .filter(one ->
+                !chainInfos.get(one.id()).isIntact() && reasons.containsKey(one.point().gid()))
             .toList();
     if (damaged.isEmpty()) return Optional.empty();
     String found =
         uploads.chain(damaged.getLast()).stream()
             .flatMap(one -> one.damage().stream())
-            .map(Upload.Damage::found)
+            .map(UploadRecord.Damage::found)
             .findFirst()
             .orElse("the archive has lost its note about an earlier upload");
     return Optional.of(
-        new BucketFacts.Damage(damaged.size(), damaged.getLast().equals(best.getLast()), found));
+        new BucketInfo.Damage(damaged.size(), damaged.getLast().equals(best.getLast()), found));
   }
 }

@@ -9,7 +9,7 @@ import java.util.Optional;
 /**
  * What the archive remembers about a series apart from its uploads.
  *
- * @param born the volume's first record version (rule R0)
+ * @param createdVersion the volume's first record version (rule R0)
  * @param history the group's history in which the series is written
  * @param policy the copy's own retention policy
  * @param uploaded when an upload last ended with all points in the bucket
@@ -18,17 +18,17 @@ import java.util.Optional;
 record SeriesState(
     SeriesName name,
     String volume,
-    long born,
+    long createdVersion,
     String history,
     Optional<RetentionPolicy> policy,
     PolicyHistory policies,
     Optional<Instant> uploaded,
     Optional<Instant> verified) {
-  static SeriesState begin(SeriesName name, String volume, long born, String history) {
+  static SeriesState initial(SeriesName name, String volume, long createdVersion, String history) {
     return new SeriesState(
         name,
         volume,
-        born,
+        createdVersion,
         history,
         Optional.empty(),
         PolicyHistory.NONE,
@@ -37,29 +37,43 @@ record SeriesState(
   }
 
   /** The own policy, or else the shared policy of the last retention run. */
-  Optional<RetentionPolicy> inEffect() {
+  Optional<RetentionPolicy> effectivePolicy() {
     return policy.or(policies::shared);
   }
 
-  SeriesState keeping(Optional<RetentionPolicy> own, Instant now) {
+  SeriesState withPolicy(Optional<RetentionPolicy> own, Instant now) {
     return new SeriesState(
-        name, volume, born, history, own, policies.set(policy, own, now), uploaded, verified);
+        name,
+        volume,
+        createdVersion,
+        history,
+        own,
+        policies.withOwnPolicy(policy, own, now),
+        uploaded,
+        verified);
   }
 
   /** Notes a shared policy, unless the copy has a policy of its own. */
-  SeriesState sharing(RetentionPolicy shared, Instant now) {
+  SeriesState withSharedPolicy(RetentionPolicy shared, Instant now) {
     if (policy.isPresent()) return this;
     return new SeriesState(
-        name, volume, born, history, policy, policies.sharing(shared, now), uploaded, verified);
+        name,
+        volume,
+        createdVersion,
+        history,
+        policy,
+        policies.withSharedPolicy(shared, now),
+        uploaded,
+        verified);
   }
 
-  SeriesState uploadedAt(Instant now) {
+  SeriesState withUploadTime(Instant now) {
     return new SeriesState(
-        name, volume, born, history, policy, policies, Optional.of(now), verified);
+        name, volume, createdVersion, history, policy, policies, Optional.of(now), verified);
   }
 
-  SeriesState verifiedAt(Instant now) {
+  SeriesState withVerifyTime(Instant now) {
     return new SeriesState(
-        name, volume, born, history, policy, policies, uploaded, Optional.of(now));
+        name, volume, createdVersion, history, policy, policies, uploaded, Optional.of(now));
   }
 }

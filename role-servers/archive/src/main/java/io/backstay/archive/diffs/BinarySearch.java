@@ -11,7 +11,7 @@ public final class BinarySearch {
    *
    * @param condition false up to some index, and true from there on
    */
-  public static int first(int size, IntPredicate condition) {
+  public static int firstMatch(int size, IntPredicate condition) {
     int low = 0;
     int high = size;
     while (low < high) {

@@ -7,13 +7,15 @@ import java.io.IOException;
 public final class DamagedDiffException extends DamagedDataException {
   private static final long serialVersionUID = 1L;
 
-  DamagedDiffException(KeptDiff kept, IOException found) {
-    super("the wdiff %s cannot be read: %s".formatted(kept.diff().fileName(), found.getMessage()));
+  DamagedDiffException(StoredDiff storedDiff, IOException found) {
+    super(
+        "the wdiff %s cannot be read: %s"
+            .formatted(storedDiff.diff().fileName(), found.getMessage()));
   }
 
-  DamagedDiffException(KeptDiff kept, long position, String found) {
+  DamagedDiffException(StoredDiff storedDiff, long position, String found) {
     super(
         "the wdiff %s is damaged at byte %d: %s"
-            .formatted(kept.diff().fileName(), position, found));
+            .formatted(storedDiff.diff().fileName(), position, found));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.LogLayout;
 import java.io.Closeable;
@@ -15,26 +15,27 @@ import java.util.Optional;
  * Presents a chain of diffs as one layer over an image. The layer reports which ranges the diffs
  * contain, and reads their data (rule X8).
  *
- * <p>The chain is covered by a few dozen {@link ExtentIndexes indexes}, most of which are stored. A
- * range is looked up in each index, and the newest data wins. Data is read on demand, so neither
- * memory nor the time to open a layer grows with the number of diffs (rule G2). The diffs stay
- * readable until the layer is closed, even if a merge or an apply replaces them.
+ * <p>The chain is covered by a few dozen {@link ExtentIndexStore indexes}, most of which are
+ * stored. A range is looked up in each index, and the newest data wins. Data is read on demand, so
+ * neither memory nor the time to open a layer grows with the number of diffs (rule G2). The diffs
+ * stay readable until the layer is closed, even if a merge or an apply replaces them.
  */
 public final class DiffLayer implements Closeable {
   private final DiffStore.Pin pin;
-  private final DiffFiles files;
-  private final List<ExtentIndexes.Part> parts;
-  private final Staging staging;
-  private final Unpacking payloads;
+  private final DiffBlockReader files;
+  private final List<ExtentIndexStore.OpenIndex> parts;
+  private final PayloadStager staging;
+  private final PayloadReader payloads;
   private final boolean isLong;
 
-  private DiffLayer(DiffStore.Pin pin, DiffFiles files, List<ExtentIndexes.Part> parts, int diffs) {
+  private DiffLayer(
+      DiffStore.Pin pin, DiffBlockReader files, List<ExtentIndexStore.OpenIndex> parts, int diffs) {
     this.pin = pin;
     this.files = files;
     this.parts = parts;
-    this.staging = new Staging(files, this, pin);
-    this.payloads = new Unpacking(files, staging);
-    this.isLong = diffs >= Staging.DIFFS_MIN;
+    this.staging = new PayloadStager(files, this, pin);
+    this.payloads = new PayloadReader(files, staging);
+    this.isLong = diffs >= PayloadStager.DIFFS_MIN;
   }
 
   /**
@@ -44,26 +45,26 @@ public final class DiffLayer implements Closeable {
    * @param chain oldest first
    * @throws DamagedDiffException if building an index finds damaged headers in a diff
    */
-  public static DiffLayer open(DiffStore.Pin pin, List<KeptDiff> chain, ChainMemory memory)
+  public static DiffLayer open(DiffStore.Pin pin, List<StoredDiff> chain, ChainCache chainCache)
       throws IOException {
-    return open(pin, Diffs.of(chain), memory, ExtentIndexes.Use.STORED);
+    return open(pin, DiffList.of(chain), chainCache, ExtentIndexStore.Mode.STORED);
   }
 
   /**
    * Like {@link #open}, but reads the headers of all diffs instead of using stored indexes. Use
    * this if the caller will delete the diffs afterwards (rule G1).
    */
-  public static DiffLayer openFromDiffs(DiffStore.Pin pin, Diffs chain, ChainMemory memory)
+  public static DiffLayer openFromDiffs(DiffStore.Pin pin, DiffList chain, ChainCache chainCache)
       throws IOException {
-    return open(pin, chain, memory, ExtentIndexes.Use.TEMPORARY);
+    return open(pin, chain, chainCache, ExtentIndexStore.Mode.TEMPORARY);
   }
 
   private static DiffLayer open(
-      DiffStore.Pin pin, Diffs chain, ChainMemory memory, ExtentIndexes.Use use)
+      DiffStore.Pin pin, DiffList chain, ChainCache chainCache, ExtentIndexStore.Mode mode)
       throws IOException {
     try {
-      List<ExtentIndexes.Part> parts = pin.indexes().cover(pin, chain, use);
-      return new DiffLayer(pin, new DiffFiles(pin, chain, memory), parts, chain.size());
+      List<ExtentIndexStore.OpenIndex> parts = pin.indexes().openCovering(pin, chain, mode);
+      return new DiffLayer(pin, new DiffBlockReader(pin, chain, chainCache), parts, chain.size());
     } catch (IOException | RuntimeException e) {
       pin.close();
       throw e;
@@ -75,15 +76,15 @@ public final class DiffLayer implements Closeable {
    *
    * @throws DamagedDiffException naming the position of the first damage
    */
-  public void compareAll() throws IOException {
-    files.compareAll();
+  public void verifyAll() throws IOException {
+    files.verifyAll();
   }
 
   /** First byte at or after {@code offset} that is in a diff. Empty if there is none. */
-  public Optional<Long> nextHeld(long offset) throws IOException {
+  public Optional<Long> nextCovered(long offset) throws IOException {
     long next = Long.MAX_VALUE;
-    for (ExtentIndexes.Part part : parts) {
-      Optional<Long> sector = part.next(offset / LogLayout.SECTOR_BYTES);
+    for (ExtentIndexStore.OpenIndex openIndex : parts) {
+      Optional<Long> sector = openIndex.nextCovered(offset / LogLayout.SECTOR_BYTES);
       if (sector.isPresent()) next = Math.min(next, sector.get() * LogLayout.SECTOR_BYTES);
       if (next <= offset) return Optional.of(offset);
     }
@@ -107,9 +108,9 @@ public final class DiffLayer implements Closeable {
    */
   private long endOfSomeZeroes(long sector) throws IOException {
     long newer = Long.MAX_VALUE;
-    for (ExtentIndexes.Part part : parts.reversed()) {
-      long next = part.next(sector).orElse(Long.MAX_VALUE);
-      if (next == sector) return part.endOfZeroes(sector, newer);
+    for (ExtentIndexStore.OpenIndex openIndex : parts.reversed()) {
+      long next = openIndex.nextCovered(sector).orElse(Long.MAX_VALUE);
+      if (next == sector) return openIndex.endOfZeroes(sector, newer);
       newer = Math.min(newer, next);
     }
     return sector;
@@ -121,45 +122,46 @@ public final class DiffLayer implements Closeable {
    * @param offset a multiple of 64 KiB
    * @param lengthBytes at most 2 MiB; a partial last sector is never in a diff
    */
-  public Overlay over(long offset, int lengthBytes) throws IOException {
+  public Overlay overlay(long offset, int lengthBytes) throws IOException {
     long from = offset / LogLayout.SECTOR_BYTES;
     return new Overlay(
-        offset, lengthBytes, within(from, from + lengthBytes / LogLayout.SECTOR_BYTES));
+        offset, lengthBytes, extentsWithin(from, from + lengthBytes / LogLayout.SECTOR_BYTES));
   }
 
   /** The newest extents in a range of sectors, in order. */
-  List<Extent> within(long from, long to) throws IOException {
-    List<List<Extent>> found = new ArrayList<>();
-    for (ExtentIndexes.Part part : parts) {
-      List<Extent> extents = part.within(from, to);
+  List<ChainExtent> extentsWithin(long from, long to) throws IOException {
+    List<List<ChainExtent>> found = new ArrayList<>();
+    for (ExtentIndexStore.OpenIndex openIndex : parts) {
+      List<ChainExtent> extents = openIndex.extentsWithin(from, to);
       if (!extents.isEmpty()) found.add(extents);
     }
     if (found.size() <= 1) return found.isEmpty() ? List.of() : found.getFirst();
-    ExtentStream merged = new ExtentMerge(found.stream().map(ExtentStream::of).toList());
-    List<Extent> newest = new ArrayList<>();
-    for (Optional<Extent> extent; (extent = merged.next()).isPresent(); ) newest.add(extent.get());
+    ExtentStream merged = new MergingExtentStream(found.stream().map(ExtentStream::of).toList());
+    List<ChainExtent> newest = new ArrayList<>();
+    for (Optional<ChainExtent> extent; (extent = merged.next()).isPresent(); )
+      newest.add(extent.get());
     return newest;
   }
 
   /**
    * A part of a range that one diff has written or zeroed.
    *
-   * @param at its position in bytes from the start of the range
+   * @param offset its position in bytes from the start of the range
    */
-  public record Part(int at, int bytes, boolean isZeroes) {}
+  public record CoveredRange(int offset, int bytes, boolean isZeroes) {}
 
   /** The diffs' data for one range. Bit i of a mask stands for the i-th 64 KiB block. */
   public final class Overlay {
     private final long offset;
-    private final List<Extent> extents;
-    private final int touched;
-    private final int covered;
+    private final List<ChainExtent> extents;
+    private final int touchedMask;
+    private final int coveredMask;
 
-    private Overlay(long offset, int lengthBytes, List<Extent> extents) {
+    private Overlay(long offset, int lengthBytes, List<ChainExtent> extents) {
       this.offset = offset;
       this.extents = extents;
-      int[] held = new int[Payload.blocks(lengthBytes)];
-      for (Extent extent : extents) count(extent, held);
+      int[] held = new int[Payload.blockCount(lengthBytes)];
+      for (ChainExtent extent : extents) count(extent, held);
       int any = 0;
       int all = 0;
       for (int i = 0; i < held.length; i++) {
@@ -167,13 +169,13 @@ public final class DiffLayer implements Closeable {
         int bytes = Math.min(Payload.CHECKSUM_BLOCK, lengthBytes - i * Payload.CHECKSUM_BLOCK);
         if (held[i] == bytes) all |= 1 << i;
       }
-      this.touched = any;
-      this.covered = all;
+      this.touchedMask = any;
+      this.coveredMask = all;
     }
 
-    private void count(Extent extent, int[] held) {
-      int end = at(extent) + bytes(extent);
-      for (int at = at(extent); at < end; ) {
+    private void count(ChainExtent extent, int[] held) {
+      int end = offsetOf(extent) + bytes(extent);
+      for (int at = offsetOf(extent); at < end; ) {
         int block = at / Payload.CHECKSUM_BLOCK;
         int stop = Math.min(end, (block + 1) * Payload.CHECKSUM_BLOCK);
         held[block] += stop - at;
@@ -181,11 +183,11 @@ public final class DiffLayer implements Closeable {
       }
     }
 
-    private int at(Extent extent) {
-      return (int) (extent.at() * LogLayout.SECTOR_BYTES - offset);
+    private int offsetOf(ChainExtent extent) {
+      return (int) (extent.offsetSectors() * LogLayout.SECTOR_BYTES - offset);
     }
 
-    private static int bytes(Extent extent) {
+    private static int bytes(ChainExtent extent) {
       return extent.sectors() * LogLayout.SECTOR_BYTES;
     }
 
@@ -194,37 +196,39 @@ public final class DiffLayer implements Closeable {
     }
 
     /** The parts of the range that the diffs contain, in order. */
-    public List<Part> parts() {
+    public List<CoveredRange> ranges() {
       return extents.stream()
-          .map(one -> new Part(at(one), bytes(one), one.content() instanceof Extent.Zeroes))
+          .map(one ->
+              new CoveredRange(
+                  offsetOf(one), bytes(one), one.content() instanceof ChainExtent.Zeroes))
           .toList();
     }
 
     /** Mask of the blocks that the diffs cover at least partly. */
-    public int touched() {
-      return touched;
+    public int touchedMask() {
+      return touchedMask;
     }
 
     /** Mask of the blocks that the diffs cover completely. */
-    public int covered() {
-      return covered;
+    public int coveredMask() {
+      return coveredMask;
     }
 
     /**
-     * While the image is being read, prefetches all data that {@link #putInto} will need.
+     * While the image is being read, prefetches all data that {@link #copyInto} will need.
      * Otherwise, parallel readers of neighbouring ranges would wait for each other at each block.
      * Also prefetches data for the next sequential reads. Errors are ignored here, because {@link
-     * #putInto} will hit them again.
+     * #copyInto} will hit them again.
      */
-    public Fetch fetch(Time time) {
+    public Prefetch prefetch(Env env) {
       List<BackgroundTask> reads = new ArrayList<>();
-      if (isLong && staging.prepare(offset / LogLayout.SECTOR_BYTES, extents.size(), time))
-        return new Fetch(reads);
-      for (DiffFiles.Place place : payloads.places(extents)) {
-        if (files.isThere(place)) files.readOn(place, time);
-        else reads.add(new BackgroundTask("fetch", () -> files.tryToFetch(place), time));
+      if (isLong && staging.prepare(offset / LogLayout.SECTOR_BYTES, extents.size(), env))
+        return new Prefetch(reads);
+      for (DiffBlockReader.BlockId blockId : payloads.requiredBlocks(extents)) {
+        if (files.isCached(blockId)) files.continueReadAhead(blockId, env);
+        else reads.add(new BackgroundTask("fetch", () -> files.tryToFetch(blockId), env));
       }
-      return new Fetch(reads);
+      return new Prefetch(reads);
     }
 
     /**
@@ -232,12 +236,13 @@ public final class DiffLayer implements Closeable {
      *
      * @param range a direct buffer; the range starts at the buffer's position
      */
-    public void putInto(ByteBuffer range) throws IOException {
-      for (Extent extent : extents) {
-        ByteBuffer into = range.slice(range.position() + at(extent), bytes(extent));
+    public void copyInto(ByteBuffer range) throws IOException {
+      for (ChainExtent extent : extents) {
+        ByteBuffer into = range.slice(range.position() + offsetOf(extent), bytes(extent));
         switch (extent.content()) {
-          case Extent.Zeroes zeroes -> zero(into);
-          case Extent.Piece piece -> payloads.put(extent, piece, into);
+          case ChainExtent.Zeroes zeroes -> zero(into);
+          case ChainExtent.PayloadSlice payloadSlice ->
+              payloads.readInto(extent, payloadSlice, into);
         }
       }
     }
@@ -249,10 +254,10 @@ public final class DiffLayer implements Closeable {
   }
 
   /** Diff reads in progress. Closing waits for them to finish. */
-  public record Fetch(List<BackgroundTask> reads) implements AutoCloseable {
+  public record Prefetch(List<BackgroundTask> reads) implements AutoCloseable {
     @Override
     public void close() {
-      reads.forEach(BackgroundTask::end);
+      reads.forEach(BackgroundTask::awaitQuietly);
     }
   }
 
@@ -262,7 +267,7 @@ public final class DiffLayer implements Closeable {
     try (pin;
         files;
         staging) {
-      DiffFiles.closeAll(parts);
+      DiffBlockReader.closeAll(parts);
     }
   }
 }

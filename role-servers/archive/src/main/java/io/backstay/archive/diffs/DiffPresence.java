@@ -8,14 +8,14 @@ public sealed interface DiffPresence {
   /**
    * The diff is already stored, on its own or as part of a merged or applied diff.
    *
-   * @param how human-readable details
+   * @param detail human-readable details
    */
-  record Had(String how) implements DiffPresence {}
+  record AlreadyStored(String detail) implements DiffPresence {}
 
   /**
    * At this archive, the diff's gids already belong to another part of the log.
    *
-   * @param how human-readable details
+   * @param detail human-readable details
    */
-  record Conflict(String how) implements DiffPresence {}
+  record Conflict(String detail) implements DiffPresence {}
 }

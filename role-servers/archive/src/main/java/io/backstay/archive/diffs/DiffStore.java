@@ -2,12 +2,12 @@ package io.backstay.archive.diffs;
 
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffDraft;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.BlockDevice;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Guard;
 import io.backstay.wdiff.DiffSidecar;
-import io.backstay.wire.DiskFacts;
+import io.backstay.wire.DiskInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,10 +35,10 @@ import org.slf4j.LoggerFactory;
  * acknowledged. On deletion, the wdiff is removed first, then the sidecar. The directory listing is
  * therefore the only record needed.
  *
- * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link SegmentFiles})
- * and merged tables of their extents ({@link ExtentIndexes}), so that memory does not grow with the
- * history (rules G1 and G2). This subdirectory is derived from the other files, and may be deleted
- * at any time.
+ * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link SegmentStore})
+ * and merged tables of their extents ({@link ExtentIndexStore}), so that memory does not grow with
+ * the history (rules G1 and G2). This subdirectory is derived from the other files, and may be
+ * deleted at any time.
  *
  * <p><b>Readers</b> pin the diffs that they read. A diff that is replaced while pinned leaves the
  * set, but its files are deleted only when the last reader closes, or after a restart. Any thread
@@ -53,37 +53,37 @@ public final class DiffStore {
   private static final Logger LOG = LoggerFactory.getLogger(DiffStore.class);
 
   private final Directory directory;
-  private final UnreadableDiffs leftOut;
-  private final AppliedCuts applied;
-  private final SegmentFiles segments;
-  private final ExtentIndexes indexes;
+  private final UnreadableDiffTracker unreadable;
+  private final AppliedCutLog applied;
+  private final SegmentStore segments;
+  private final ExtentIndexStore indexes;
   private final DiffSet diffs;
 
-  private final Unfinished unfinished;
+  private final PendingDiffTracker diffTracker;
   private final AtomicLong drafts = new AtomicLong();
-  private final AtomicLong removals = new AtomicLong();
-  private final Guard changing = new Guard();
-  private final Guard pinning = new Guard();
-  private final DiffPins pins = new DiffPins();
-  private final Recognition recognition;
+  private final AtomicLong removalCount = new AtomicLong();
+  private final CloseableLock changeLock = new CloseableLock();
+  private final CloseableLock pinLock = new CloseableLock();
+  private final DiffPinTracker pins = new DiffPinTracker();
+  private final DiffMatcher matcher;
 
-  private DiffStore(Directory directory, Optional<Directory> cache, ChainMemory memory)
+  private DiffStore(Directory directory, Optional<Directory> cache, ChainCache memory)
       throws IOException {
-    Directory index = LateDirectory.of(cache.orElse(directory), INDEX);
+    Directory index = LazyDirectory.of(cache.orElse(directory), INDEX);
     Directory scratch = cache.isPresent() ? index : directory;
     this.directory = directory;
-    this.leftOut = new UnreadableDiffs(directory);
-    this.applied = new AppliedCuts(directory, memory);
-    this.segments = new SegmentFiles(directory, index, memory);
-    this.indexes = new ExtentIndexes(index, scratch, this::temporary, memory);
-    this.diffs = new DiffSet(segments::of);
-    this.recognition = new Recognition(directory, diffs, applied, memory, this::isIntact);
-    this.unfinished = new Unfinished(directory);
+    this.unreadable = new UnreadableDiffTracker(directory);
+    this.applied = new AppliedCutLog(directory, memory);
+    this.segments = new SegmentStore(directory, index, memory);
+    this.indexes = new ExtentIndexStore(index, scratch, this::temporaryName, memory);
+    this.diffs = new DiffSet(segments::create);
+    this.matcher = new DiffMatcher(directory, diffs, applied, memory, this::isIntact);
+    this.diffTracker = new PendingDiffTracker(directory);
   }
 
   /** Opens a store that has its index next to the diffs, and does not share its memory. */
   public static DiffStore open(Directory volume) throws IOException {
-    return open(volume, Optional.empty(), new ChainMemory());
+    return open(volume, Optional.empty(), new ChainCache());
   }
 
   /**
@@ -92,14 +92,14 @@ public final class DiffStore {
    *
    * @param cache where to keep the index; empty to keep it next to the diffs
    */
-  public static DiffStore open(Directory volume, Optional<Directory> cache, ChainMemory memory)
+  public static DiffStore open(Directory volume, Optional<Directory> cache, ChainCache memory)
       throws IOException {
-    Directory directory = LateDirectory.of(volume, DIRECTORY);
+    Directory directory = LazyDirectory.of(volume, DIRECTORY);
     volume.sync();
     DiffStore store = new DiffStore(directory, cache, memory);
     try {
       store.indexes.deleteDrafts();
-      store.listing().readAll(store.segments.found());
+      store.loader().loadAll(store.segments.loadExisting());
       store.removeMergedParts();
     } catch (UncheckedIOException e) {
       throw e.getCause();
@@ -112,7 +112,7 @@ public final class DiffStore {
     class Enough extends IOException {}
     AtomicLong names = new AtomicLong();
     try {
-      LateDirectory.of(volume, DIRECTORY)
+      LazyDirectory.of(volume, DIRECTORY)
           .scan(_ -> {
             if (names.incrementAndGet() > FEW_NAMES) throw new Enough();
           });
@@ -122,21 +122,21 @@ public final class DiffStore {
     }
   }
 
-  private DiffListing listing() {
-    return new DiffListing(directory, diffs, leftOut, recognition);
+  private DiffSetLoader loader() {
+    return new DiffSetLoader(directory, diffs, unreadable, matcher);
   }
 
   /** Deletes leftover diffs that a completed merge has already replaced. */
   private void removeMergedParts() throws IOException {
-    for (Span span : diffs.all().overlapping().spans())
-      for (KeptDiff merged : span) {
+    for (DiffSpan span : diffs.all().overlapping().spans())
+      for (StoredDiff merged : span) {
         if (merged.cuts() < 2) continue;
-        Diffs within = diffs.all().within(merged.fromGid(), merged.toGid());
+        DiffList within = diffs.all().within(merged.fromGid(), merged.toGid());
         if (within.size() < 2 || !isIntact(merged)) continue;
-        for (Span candidates : within.spans()) {
-          List<KeptDiff> parts = new ArrayList<>();
-          for (KeptDiff part : candidates) if (recognition.replaces(merged, part)) parts.add(part);
-          remove(Diffs.of(parts), merged.toString());
+        for (DiffSpan candidates : within.spans()) {
+          List<StoredDiff> parts = new ArrayList<>();
+          for (StoredDiff part : candidates) if (matcher.replaces(merged, part)) parts.add(part);
+          remove(DiffList.of(parts), merged.toString());
         }
       }
   }
@@ -144,14 +144,14 @@ public final class DiffStore {
   // ---- queries
 
   /** All diffs, sorted by session and gids. Later changes do not affect the list. */
-  public Diffs all() {
+  public DiffList all() {
     return diffs.all();
   }
 
   /** The diffs of one log session, sorted by gids. */
-  public Diffs of(Session session) {
+  public DiffList ofSession(LogSession session) {
     return all()
-        .where(kept ->
+        .filterSpans(kept ->
             kept.session().number() == session.number()
                 && kept.session().uuid().equals(session.uuid()));
   }
@@ -162,18 +162,21 @@ public final class DiffStore {
   }
 
   /** Stored diffs that are temporarily or permanently unusable. */
-  public List<LeftOutDiff> damage() {
-    return leftOut.all();
+  public List<ExcludedDiff> excludedDiffs() {
+    return unreadable.all();
   }
 
-  /** Whether {@link #readAgain} is worthwhile: a diff in {@link #damage} may become readable. */
-  public boolean hasUnread() {
-    return leftOut.isUnread();
+  /**
+   * Whether {@link #retryUnreadable} is worthwhile: a diff in {@link #excludedDiffs} may become
+   * readable.
+   */
+  public boolean hasUnreadable() {
+    return unreadable.hasRetryable();
   }
 
   /** A gid greater than all gids of the stored diffs. */
   public long nextGid() {
-    return all().lasts().mapToLong(kept -> kept.diff().to().end() + 1).max().orElse(0);
+    return all().lastOfEachSpan().mapToLong(kept -> kept.diff().to().end() + 1).max().orElse(0);
   }
 
   // ---- checking
@@ -182,77 +185,77 @@ public final class DiffStore {
    * Excludes diffs whose files have disappeared; points that need them cannot be restored. Lists
    * the directory without blocking changes.
    */
-  public void leaveOutMissing() throws IOException {
-    List<Segment> listed = diffs.segments();
-    DiffNames.Tally tally = new DiffNames.Tally(listed);
+  public void excludeMissing() throws IOException {
+    List<DiffSegment> listed = diffs.segments();
+    DiffFileNames.SegmentMatcher segmentMatcher = new DiffFileNames.SegmentMatcher(listed);
     directory.scan(name -> {
-      DiffNames.Name.of(name).ifPresent(tally::add);
+      DiffFileNames.ParsedName.parse(name).ifPresent(segmentMatcher::add);
     });
-    Set<Segment> matching = Set.copyOf(tally.matching());
+    Set<DiffSegment> matching = Set.copyOf(segmentMatcher.matchingSegments());
     listed.removeIf(segment -> matching.contains(segment) && !segment.hasFailed());
-    for (Segment segment : listed)
-      try (var _ = changing.hold()) {
+    for (DiffSegment segment : listed)
+      try (var _ = changeLock.acquire()) {
         if (!isReadable(segment)) continue;
-        List<KeptDiff> missing = new ArrayList<>();
-        for (KeptDiff kept : diffs.current(segment.whole()))
-          if (!directory.has(kept.diff().fileName()) || !directory.has(kept.sidecarName()))
+        List<StoredDiff> missing = new ArrayList<>();
+        for (StoredDiff kept : diffs.currentDiffs(segment.asSpan()))
+          if (!directory.exists(kept.diff().fileName()) || !directory.exists(kept.sidecarName()))
             missing.add(kept);
         if (!missing.isEmpty()) unlist(missing, List.of());
-        missing.forEach(leftOut::missing);
+        missing.forEach(unreadable::recordMissing);
       }
   }
 
   /** A segment that cannot be read is replaced with its surviving diffs. */
-  private boolean isReadable(Segment segment) throws IOException {
+  private boolean isReadable(DiffSegment segment) throws IOException {
     if (segment.isReadable()) return true;
-    try (var _ = changing.hold();
-        var _ = pinning.hold()) {
-      if (diffs.segments().contains(segment)) listing().readAgain(segment, pins::isDoomed);
+    try (var _ = changeLock.acquire();
+        var _ = pinLock.acquire()) {
+      if (diffs.segments().contains(segment)) loader().reload(segment, pins::isPendingDelete);
       return false;
     }
   }
 
   /** Checks the listed diffs against their sidecars and wdiff sizes, and corrects the list. */
-  public void audit(Span span) throws IOException {
-    if (isReadable(span.segment())) for (KeptDiff kept : span) isIntact(kept);
+  public void reconcile(DiffSpan span) throws IOException {
+    if (isReadable(span.segment())) for (StoredDiff kept : span) isIntact(kept);
   }
 
   /** Whether the files agree with the list. If they do not, the list is corrected. */
-  private boolean isIntact(KeptDiff kept) throws IOException {
+  private boolean isIntact(StoredDiff kept) throws IOException {
     if (agrees(kept)) return true;
-    try (var _ = changing.hold()) {
-      Optional<KeptDiff> now = diffs.find(kept);
+    try (var _ = changeLock.acquire()) {
+      Optional<StoredDiff> now = diffs.find(kept);
       if (now.isEmpty() || agrees(now.get())) return now.isPresent();
-      Optional<KeptDiff> read = leftOut.read(now.get().diff().fileName(), kept.sidecarName());
+      Optional<StoredDiff> read = unreadable.read(now.get().diff().fileName(), kept.sidecarName());
       unlist(List.of(now.get()), read.stream().toList());
       return false;
     }
   }
 
-  private boolean agrees(KeptDiff kept) throws IOException {
+  private boolean agrees(StoredDiff kept) throws IOException {
     try {
-      return kept.sidecar(directory).fileBytes() == directory.sizeBytes(kept.diff().fileName());
+      return kept.readSidecar(directory).fileBytes() == directory.sizeBytes(kept.diff().fileName());
     } catch (DamagedDiffException | NoSuchFileException e) {
       return false;
     }
   }
 
   /** Changes the set without modifying any file. */
-  private void unlist(List<KeptDiff> removed, List<KeptDiff> added) {
-    try (var _ = pinning.hold()) {
-      diffs.change(removed, added);
-      removals.incrementAndGet();
+  private void unlist(List<StoredDiff> removed, List<StoredDiff> added) {
+    try (var _ = pinLock.acquire()) {
+      diffs.replace(removed, added);
+      removalCount.incrementAndGet();
     }
   }
 
   /** Adds the diffs that have become readable. Returns whether any unreadable diffs remain. */
-  public boolean readAgain() throws IOException {
-    try (var _ = changing.hold()) {
-      List<KeptDiff> found = leftOut.readAgain();
-      if (found.isEmpty()) return leftOut.isUnread();
+  public boolean retryUnreadable() throws IOException {
+    try (var _ = changeLock.acquire()) {
+      List<StoredDiff> found = unreadable.retryAll();
+      if (found.isEmpty()) return unreadable.hasRetryable();
       diffs.add(found);
       removeMergedParts();
-      return leftOut.isUnread();
+      return unreadable.hasRetryable();
     }
   }
 
@@ -260,17 +263,17 @@ public final class DiffStore {
 
   /** Whether the history is long or large enough to have an index. */
   public boolean hasIndex() {
-    return all().size() >= Segment.STORED_DIFFS_MIN || indexes.isUsed(all());
+    return all().size() >= DiffSegment.STORED_DIFFS_MIN || indexes.isApplicable(all());
   }
 
-  /** Whether a cache file fits. Unlike {@link Directory#requireRoom}, this deletes nothing. */
-  static boolean hasRoom(Directory directory, long bytes) throws IOException {
-    return directory.usableBytes() - bytes > DiskFacts.freeBytesMin(directory.totalBytes());
+  /** Whether a cache file fits. Unlike {@link Directory#requireSpace}, this deletes nothing. */
+  static boolean hasSpace(Directory directory, long bytes) throws IOException {
+    return directory.usableBytes() - bytes > DiskInfo.freeBytesMin(directory.totalBytes());
   }
 
   /** Increases whenever diffs leave the set, which may make indexes obsolete. */
-  public long removals() {
-    return removals.get();
+  public long removalCount() {
+    return removalCount.get();
   }
 
   /**
@@ -278,8 +281,8 @@ public final class DiffStore {
    *
    * @return false if no index is missing, or if there is no space for it
    */
-  public boolean buildIndex(Diffs chain) throws IOException {
-    Optional<Diffs> missing = indexes.nextMissing(chain);
+  public boolean buildIndex(DiffList chain) throws IOException {
+    Optional<DiffList> missing = indexes.nextMissing(chain);
     Optional<Pin> pinned = missing.flatMap(this::pin);
     if (pinned.isEmpty()) return false;
     try (Pin pin = pinned.get()) {
@@ -288,16 +291,16 @@ public final class DiffStore {
   }
 
   /** Deletes the indexes that none of these chains can use. */
-  public void deleteIndexesExcept(List<Diffs> chains) throws IOException {
+  public void deleteIndexesExcept(List<DiffList> chains) throws IOException {
     indexes.deleteExcept(chains);
   }
 
   /** Deletes the segment files that were already obsolete at the previous call. */
-  public void sweep() throws IOException {
-    segments.sweep(() -> {
-      try (var _ = changing.hold();
-          var _ = pinning.hold()) {
-        return Stream.concat(all().spans().stream(), pins.spans())
+  public void deleteObsoleteSegments() throws IOException {
+    segments.deleteUnused(() -> {
+      try (var _ = changeLock.acquire();
+          var _ = pinLock.acquire()) {
+        return Stream.concat(all().spans().stream(), pins.pinnedSpans())
             .flatMap(span -> span.segment().file().stream())
             .collect(Collectors.toSet());
       }
@@ -309,29 +312,29 @@ public final class DiffStore {
   /**
    * @throws DamagedDiffException if the sidecar is missing or damaged
    */
-  public DiffSidecar sidecar(KeptDiff kept) throws IOException {
-    return kept.sidecar(directory);
+  public DiffSidecar sidecar(StoredDiff kept) throws IOException {
+    return kept.readSidecar(directory);
   }
 
   /**
    * Compares the two copies in a diff's sidecar. If one is damaged, rewrites the file and returns
    * true.
    */
-  public boolean mendSidecar(KeptDiff kept) throws IOException {
+  public boolean repairSidecar(StoredDiff kept) throws IOException {
     byte[] bytes = directory.read(kept.sidecarName());
     int half = bytes.length / 2;
     if (Arrays.equals(bytes, 0, half, bytes, half, bytes.length)) return false;
-    try (var _ = changing.hold()) {
+    try (var _ = changeLock.acquire()) {
       if (diffs.find(kept).isEmpty()) return false;
       LOG.warn("{}: rewriting {}, which is damaged", directory.description(), kept.sidecarName());
-      directory.publish(kept.sidecarName(), sidecar(kept).encodeTwice());
+      directory.writeAtomically(kept.sidecarName(), sidecar(kept).encodeFile());
       return true;
     }
   }
 
   /** Recognises diffs and cuts that are already stored. */
-  public Recognition recognition() {
-    return recognition;
+  public DiffMatcher matcher() {
+    return matcher;
   }
 
   // ---- adding
@@ -342,17 +345,17 @@ public final class DiffStore {
    * @param memory must be aligned, and its size must be a multiple of 4096 bytes. The caller owns
    *     the buffer and must keep it until the draft is committed or closed
    */
-  public DiffDraft draft(ByteBuffer memory) throws IOException {
-    return new DiffDraft(directory, temporary("draft"), memory);
+  public DiffDraft createDraft(ByteBuffer memory) throws IOException {
+    return new DiffDraft(directory, temporaryName("draft"), memory);
   }
 
-  /** Like {@link #draft}, but for a diff that replaces others. Works even on a full disk. */
-  public DiffDraft draftOfMerge(ByteBuffer memory) throws IOException {
-    return new DiffDraft(directory.relief(), temporary("merge"), memory);
+  /** Like {@link #createDraft}, but for a diff that replaces others. Works even on a full disk. */
+  public DiffDraft createMergeDraft(ByteBuffer memory) throws IOException {
+    return new DiffDraft(directory.withReserveAccess(), temporaryName("merge"), memory);
   }
 
-  private String temporary(String what) {
-    return "%s-%d%s".formatted(what, drafts.incrementAndGet(), DiffListing.TEMPORARY);
+  private String temporaryName(String what) {
+    return "%s-%d%s".formatted(what, drafts.incrementAndGet(), DiffSetLoader.TEMPORARY);
   }
 
   /**
@@ -363,40 +366,40 @@ public final class DiffStore {
    * @throws IOException on an IO error, or if the diff's gids already belong to a different part of
    *     the log
    */
-  public KeptDiff commit(DiffDraft draft, DiffSidecar sidecar, boolean mergeable)
+  public StoredDiff commit(DiffDraft draft, DiffSidecar sidecar, boolean mergeable)
       throws IOException {
     if (draft.sizeBytes() != sidecar.fileBytes())
       throw new IOException(
           "received a wdiff of %d bytes for %s, but its sidecar says %d"
-              .formatted(draft.sizeBytes(), sidecar.diff(mergeable), sidecar.fileBytes()));
+              .formatted(draft.sizeBytes(), sidecar.toDiff(mergeable), sidecar.fileBytes()));
     draft.sync();
-    KeptDiff kept = KeptDiff.of(sidecar, sidecar.diff(mergeable));
-    try (var _ = changing.hold()) {
-      Optional<KeptDiff> known = diffs.find(kept);
+    StoredDiff kept = StoredDiff.of(sidecar, sidecar.toDiff(mergeable));
+    try (var _ = changeLock.acquire()) {
+      Optional<StoredDiff> known = diffs.find(kept);
       if (known.isPresent()
-          && recognition.compare(known.get(), sidecar).orElse(null) instanceof DiffPresence.Had)
-        return known.get();
+          && matcher.compare(known.get(), sidecar).orElse(null)
+              instanceof DiffPresence.AlreadyStored) return known.get();
       requireFree(kept);
-      directory.publish(sidecar.fileName(), sidecar.encodeTwice());
+      directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
       draft.rename(kept.diff().fileName());
       directory.sync();
-      unfinished.done(kept);
+      diffTracker.complete(kept);
       diffs.add(List.of(kept));
       return kept;
     }
   }
 
   /** Two diffs with the same gids would have the same name. */
-  private void requireFree(KeptDiff kept) throws IOException {
+  private void requireFree(StoredDiff kept) throws IOException {
     if (diffs.hasGids(kept.diff()))
       throw new IOException(
           "another diff already has gids %s: cannot store %s".formatted(kept.diff().gids(), kept));
-    try (var _ = pinning.hold()) {
-      if (pins.isDoomed(kept.diff()))
+    try (var _ = pinLock.acquire()) {
+      if (pins.isPendingDelete(kept.diff()))
         throw new IOException("%s is being deleted but still has readers".formatted(kept));
     }
-    leftOut.makeRoom(kept);
-    unfinished.begin(kept);
+    unreadable.quarantineConflicts(kept);
+    diffTracker.begin(kept);
   }
 
   // ---- keeping
@@ -406,9 +409,9 @@ public final class DiffStore {
    *
    * @return false if no diff begins at this gid
    */
-  public boolean keep(long gid, boolean kept) throws IOException {
-    try (var _ = changing.hold()) {
-      Diffs here = all().touching(gid, gid).filter(one -> one.fromGid() == gid);
+  public boolean setKept(long gid, boolean kept) throws IOException {
+    try (var _ = changeLock.acquire()) {
+      DiffList here = all().touching(gid, gid).filter(one -> one.fromGid() == gid);
       rename(here.stream().filter(one -> one.diff().mergeable() == kept).toList());
       if (!here.isEmpty()) directory.sync();
       return !here.isEmpty();
@@ -417,10 +420,10 @@ public final class DiffStore {
 
   /** Allows the states at these gids to be merged away, even if they are marked as kept. */
   public void allowMerging(LongPredicate gids) throws IOException {
-    for (Span span : all().spans())
-      try (var _ = changing.hold()) {
+    for (DiffSpan span : all().spans())
+      try (var _ = changeLock.acquire()) {
         rename(
-            diffs.current(span).stream()
+            diffs.currentDiffs(span).stream()
                 .filter(one -> !one.diff().mergeable() && gids.test(one.fromGid()))
                 .toList());
       }
@@ -428,18 +431,18 @@ public final class DiffStore {
   }
 
   /** Toggles each diff between mergeable and kept. */
-  private void rename(List<KeptDiff> which) throws IOException {
-    List<KeptDiff> renamed = new ArrayList<>();
+  private void rename(List<StoredDiff> which) throws IOException {
+    List<StoredDiff> renamed = new ArrayList<>();
     try {
-      for (KeptDiff one : which) {
-        KeptDiff next = one.with(!one.diff().mergeable());
-        try (var _ = pinning.hold()) {
+      for (StoredDiff one : which) {
+        StoredDiff next = one.with(!one.diff().mergeable());
+        try (var _ = pinLock.acquire()) {
           directory.rename(one.diff().fileName(), next.diff().fileName());
         }
         renamed.add(next);
       }
     } finally {
-      if (!renamed.isEmpty()) diffs.change(renamed, renamed);
+      if (!renamed.isEmpty()) diffs.replace(renamed, renamed);
     }
   }
 
@@ -447,10 +450,10 @@ public final class DiffStore {
    * Replaces a damaged file with a draft that holds the correct data. The draft is made durable
    * before it is renamed (rule P19).
    */
-  public void heal(KeptDiff kept, DiffDraft draft) throws IOException {
+  public void heal(StoredDiff kept, DiffDraft draft) throws IOException {
     draft.sync();
-    try (var _ = changing.hold()) {
-      Optional<KeptDiff> now = diffs.find(kept);
+    try (var _ = changeLock.acquire()) {
+      Optional<StoredDiff> now = diffs.find(kept);
       draft.rename(now.orElseThrow(() -> new IOException(kept + " is gone")).diff().fileName());
       directory.sync();
     }
@@ -460,12 +463,12 @@ public final class DiffStore {
    * Removes an unreadable diff from the set but keeps its files. Another server can fill the
    * resulting gap in the chain.
    */
-  public void leaveOut(KeptDiff kept, String why) {
-    try (var _ = changing.hold()) {
-      Optional<KeptDiff> now = diffs.find(kept);
+  public void exclude(StoredDiff kept, String reason) {
+    try (var _ = changeLock.acquire()) {
+      Optional<StoredDiff> now = diffs.find(kept);
       if (now.isEmpty()) return;
       unlist(List.of(now.get()), List.of());
-      leftOut.damaged(now.get().diff().fileName(), now.get().diff(), why);
+      unreadable.recordDamaged(now.get().diff().fileName(), now.get().diff(), reason);
     }
   }
 
@@ -477,12 +480,13 @@ public final class DiffStore {
    *
    * @param successor describes that base image, for the server log
    */
-  public int forgetUpTo(long gid, String successor) throws IOException {
-    try (var _ = changing.hold()) {
-      Diffs gone = all().ending(-1, gid).where(kept -> kept.diff().to().end() <= gid);
+  public int deleteUpTo(long gid, String successor) throws IOException {
+    try (var _ = changeLock.acquire()) {
+      DiffList gone =
+          all().endingBetween(-1, gid).filterSpans(kept -> kept.diff().to().end() <= gid);
       applied.record(gone);
       remove(gone, successor);
-      leftOut.forgetUpTo(gid);
+      unreadable.untrackUpTo(gid);
       return gone.size();
     }
   }
@@ -493,34 +497,34 @@ public final class DiffStore {
    *
    * @throws IOException if a point between the diffs has been protected in the meantime
    */
-  public void replace(List<KeptDiff> parts, DiffDraft draft, DiffSidecar sidecar)
+  public void replace(List<StoredDiff> parts, DiffDraft draft, DiffSidecar sidecar)
       throws IOException {
-    try (var _ = changing.hold()) {
-      for (KeptDiff part : parts.subList(1, parts.size()))
+    try (var _ = changeLock.acquire()) {
+      for (StoredDiff part : parts.subList(1, parts.size()))
         if (!isMergeable(part))
           throw new IOException(
               "gid %d has since been marked to be kept".formatted(part.begin().gid()));
-      KeptDiff merged = commit(draft, sidecar, isMergeable(parts.getFirst()));
-      remove(Diffs.of(parts), merged.toString());
+      StoredDiff merged = commit(draft, sidecar, isMergeable(parts.getFirst()));
+      remove(DiffList.of(parts), merged.toString());
     }
   }
 
-  private boolean isMergeable(KeptDiff kept) {
+  private boolean isMergeable(StoredDiff kept) {
     return diffs.find(kept).orElse(kept).diff().mergeable();
   }
 
   /**
    * Deletes diffs that lead only to unwanted points.
    *
-   * @param why the reason, for the server log
+   * @param reason the reason, for the server log
    */
-  public void forget(Diffs gone, String why) throws IOException {
-    try (var _ = changing.hold()) {
-      remove(gone, why);
+  public void deleteDiffs(DiffList gone, String reason) throws IOException {
+    try (var _ = changeLock.acquire()) {
+      remove(gone, reason);
     }
   }
 
-  private void remove(Diffs gone, String successor) throws IOException {
+  private void remove(DiffList gone, String successor) throws IOException {
     if (gone.isEmpty()) return;
     LOG.info(
         "{}: removing {} diffs from gid {} to {}, replaced by {}",
@@ -529,10 +533,10 @@ public final class DiffStore {
         gone.getFirst().fromGid(),
         gone.getLast().toGid(),
         successor);
-    for (Span span : gone.spans()) {
-      List<KeptDiff> now = diffs.current(span);
-      List<KeptDiff> unread;
-      try (var _ = pinning.hold()) {
+    for (DiffSpan span : gone.spans()) {
+      List<StoredDiff> now = diffs.currentDiffs(span);
+      List<StoredDiff> unread;
+      try (var _ = pinLock.acquire()) {
         unlist(now, List.of());
         unread = pins.remove(now);
       }
@@ -546,74 +550,74 @@ public final class DiffStore {
    *
    * @param names returns the names that a wdiff may have
    */
-  private void delete(List<KeptDiff> gone, Function<KeptDiff, List<Diff>> names)
+  private void delete(List<StoredDiff> gone, Function<StoredDiff, List<Diff>> names)
       throws IOException {
     if (gone.isEmpty()) return;
-    for (KeptDiff kept : gone)
+    for (StoredDiff kept : gone)
       for (Diff diff : names.apply(kept)) directory.delete(diff.fileName());
     directory.sync();
-    for (KeptDiff kept : gone) directory.delete(kept.sidecarName());
+    for (StoredDiff kept : gone) directory.delete(kept.sidecarName());
   }
 
   // ---- reading
 
   /** Protects the files of some diffs from deletion until the pin is closed. */
   public final class Pin implements Closeable {
-    private final DiffPins.Reader reader;
+    private final DiffPinTracker.Reader reader;
 
-    private Pin(DiffPins.Reader reader) {
+    private Pin(DiffPinTracker.Reader reader) {
       this.reader = reader;
     }
 
     /** Opens a diff for reading, even if it was renamed after being pinned. */
-    public BlockDevice open(KeptDiff kept) throws IOException {
+    public BlockDevice open(StoredDiff kept) throws IOException {
       try {
         return directory.openDevice(kept.diff().fileName());
       } catch (NoSuchFileException e) {
-        try (var _ = pinning.hold()) {
-          for (Diff diff : eitherName(kept))
-            if (directory.has(diff.fileName())) return directory.openDevice(diff.fileName());
+        try (var _ = pinLock.acquire()) {
+          for (Diff diff : nameVariants(kept))
+            if (directory.exists(diff.fileName())) return directory.openDevice(diff.fileName());
         }
         throw new DamagedDiffException(kept, e);
       }
     }
 
-    private static List<Diff> eitherName(KeptDiff kept) {
-      return List.of(kept.diff().with(true), kept.diff().with(false));
+    private static List<Diff> nameVariants(StoredDiff kept) {
+      return List.of(kept.diff().withMergeable(true), kept.diff().withMergeable(false));
     }
 
-    public DiffSidecar sidecar(KeptDiff kept) throws IOException {
+    public DiffSidecar sidecar(StoredDiff kept) throws IOException {
       return DiffStore.this.sidecar(kept);
     }
 
     /** Directory for a reader's temporary files. Leftovers are deleted after a restart. */
-    Directory scratch() {
+    Directory scratchDirectory() {
       return directory;
     }
 
     String scratchName(String what) {
-      return temporary(what);
+      return temporaryName(what);
     }
 
-    ExtentIndexes indexes() {
+    ExtentIndexStore indexes() {
       return indexes;
     }
 
     @Override
     public void close() throws IOException {
-      Diffs unread;
-      try (var _ = pinning.hold()) {
+      DiffList unread;
+      try (var _ = pinLock.acquire()) {
         unread = pins.release(reader);
       }
-      for (Span span : unread.spans()) delete(span, Pin::eitherName);
+      for (DiffSpan span : unread.spans()) delete(span, Pin::nameVariants);
     }
   }
 
   /** Empty if the chain has changed so that one of these diffs no longer exists. */
-  public Optional<Pin> pin(List<KeptDiff> wanted) {
-    Diffs chain = Diffs.of(wanted);
-    try (var _ = pinning.hold()) {
-      return diffs.hasAll(chain) ? Optional.of(new Pin(pins.add(chain))) : Optional.empty();
+  public Optional<Pin> pin(List<StoredDiff> wanted) {
+    DiffList chain = DiffList.of(wanted);
+    try (var _ = pinLock.acquire()) {
+      return diffs.containsAll(chain) ? Optional.of(new Pin(pins.add(chain))) : Optional.empty();
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.archive.diffs.ChainMemory.Owned;
+import io.backstay.archive.diffs.ChainCache.OwnedKey;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
@@ -28,21 +28,21 @@ import java.util.zip.CRC32C;
  *     4      4  extents in this page; only the last page is not full, and it may be empty
  *     8      8  number of the page
  *    16      8  identity of the diffs that the index covers
- *    24  n* 48  {@link Extent extents}
+ *    24  n* 48  {@link ChainExtent extents}
  * </pre>
  *
  * <p>The start addresses of up to {@link #FENCES_MAX} pages are kept in memory, and recently read
- * pages are cached ({@link ChainMemory}). Thread-safe.
+ * pages are cached ({@link ChainCache}). Thread-safe.
  */
 final class ExtentIndex implements Closeable {
   static final int PAGE_BYTES = 16384;
   private static final int HEADER_BYTES = 24;
-  static final int EXTENTS_IN_PAGE = (PAGE_BYTES - HEADER_BYTES) / Extent.BYTES;
+  static final int EXTENTS_IN_PAGE = (PAGE_BYTES - HEADER_BYTES) / ChainExtent.BYTES;
   private static final int FENCES_MAX = 1024;
 
   private final BlockDevice device;
-  private final long identity;
-  private final ChainMemory memory;
+  private final long fingerprint;
+  private final ChainCache chainCache;
 
   /** Number of pages, not counting an empty last page. */
   private final int pages;
@@ -53,50 +53,51 @@ final class ExtentIndex implements Closeable {
   private final AtomicLongArray fences;
 
   /** Thrown when an index cannot be read. The index can be rebuilt from its diffs. */
-  static final class Unreadable extends IOException {
-    private Unreadable(String message, Throwable cause) {
+  static final class UnreadableException extends IOException {
+    private UnreadableException(String message, Throwable cause) {
       super(message, cause);
     }
   }
 
-  private ExtentIndex(BlockDevice device, long identity, ChainMemory memory) throws Unreadable {
+  private ExtentIndex(BlockDevice device, long fingerprint, ChainCache chainCache)
+      throws UnreadableException {
     this.device = device;
-    this.identity = identity;
-    this.memory = memory;
+    this.fingerprint = fingerprint;
+    this.chainCache = chainCache;
     int all = (int) (device.sizeBytes() / PAGE_BYTES);
     int inLast = all == 0 ? EXTENTS_IN_PAGE : count(read(all - 1, 1).getFirst());
-    if (inLast == EXTENTS_IN_PAGE) throw new Unreadable(device + " is truncated", null);
+    if (inLast == EXTENTS_IN_PAGE) throw new UnreadableException(device + " is truncated", null);
     this.pages = inLast == 0 ? all - 1 : all;
     this.pagesInFence = Math.max(1, Math.ceilDiv(pages, FENCES_MAX));
     this.fences = new AtomicLongArray(Math.ceilDiv(pages, pagesInFence));
   }
 
-  static ExtentIndex open(Directory directory, String name, long identity, ChainMemory memory)
+  static ExtentIndex open(Directory directory, String name, long fingerprint, ChainCache chainCache)
       throws IOException {
     BlockDevice device = directory.openDevice(name);
     try {
-      return new ExtentIndex(device, identity, memory);
-    } catch (Unreadable e) {
+      return new ExtentIndex(device, fingerprint, chainCache);
+    } catch (UnreadableException e) {
       device.close();
       throw e;
     }
   }
 
   /** Writes a new file, and deletes it on failure. */
-  static void write(Directory directory, String name, long identity, ExtentStream extents)
+  static void write(Directory directory, String name, long fingerprint, ExtentStream extents)
       throws IOException {
     ByteBuffer page = ByteBuffer.allocate(PAGE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    try (AppendFile file = directory.append(name)) {
+    try (AppendFile file = directory.openForAppend(name)) {
       int count = EXTENTS_IN_PAGE;
       for (long number = 0; count == EXTENTS_IN_PAGE; number++) {
         Arrays.fill(page.array(), page.arrayOffset(), PAGE_BYTES, (byte) 0);
         page.clear().position(HEADER_BYTES);
         for (count = 0; count < EXTENTS_IN_PAGE; count++) {
-          Optional<Extent> extent = extents.next();
+          Optional<ChainExtent> extent = extents.next();
           if (extent.isEmpty()) break;
           extent.get().write(page);
         }
-        page.putInt(4, count).putLong(8, number).putLong(16, identity).putInt(0, checksum(page));
+        page.putInt(4, count).putLong(8, number).putLong(16, fingerprint).putInt(0, checksum(page));
         file.append(page.clear());
       }
     } catch (IOException | RuntimeException e) {
@@ -113,40 +114,41 @@ final class ExtentIndex implements Closeable {
       private int next;
 
       @Override
-      public Optional<Extent> next() throws IOException {
+      public Optional<ChainExtent> next() throws IOException {
         if (!ahead.isEmpty() && next == count(ahead.peek())) {
           ahead.poll();
           next = 0;
         }
         if (ahead.isEmpty()) {
           if (read == pages) return Optional.empty();
-          ahead.addAll(read(read, Math.min(pagesAtOnce(), pages - read)));
+          ahead.addAll(read(read, Math.min(pagesPerRead(), pages - read)));
           read += ahead.size();
         }
-        return Optional.of(Extent.read(ahead.peek(), position(next++)));
+        return Optional.of(ChainExtent.read(ahead.peek(), position(next++)));
       }
     };
   }
 
   /** The extents that overlap {@code [from, to)}, clipped to this range, in order. */
-  List<Extent> within(long from, long to) throws IOException {
-    List<Extent> found = new ArrayList<>();
+  List<ChainExtent> extentsWithin(long from, long to) throws IOException {
+    List<ChainExtent> found = new ArrayList<>();
     for (int number = pageOf(from); number < pages; number++) {
       ByteBuffer page = page(number);
       for (int i = first(page, from); i < count(page); i++) {
-        if (Extent.at(page, position(i)) >= to) return found;
-        found.add(Extent.read(page, position(i)).within(from, to));
+        if (ChainExtent.offsetSectors(page, position(i)) >= to) return found;
+        found.add(ChainExtent.read(page, position(i)).clip(from, to));
       }
     }
     return found;
   }
 
   /** The first sector at or after {@code from} that is in an extent. */
-  Optional<Long> next(long from) throws IOException {
+  Optional<Long> nextCovered(long from) throws IOException {
     for (int number = pageOf(from); number < pages; number++) {
       ByteBuffer page = page(number);
       int i = first(page, from);
-      if (i < count(page)) return Optional.of(Math.max(from, Extent.at(page, position(i))));
+      if (i < count(page))
+        return Optional.of(Math.max(from, ChainExtent.offsetSectors(page, position(i))));
     }
     return Optional.empty();
   }
@@ -157,8 +159,9 @@ final class ExtentIndex implements Closeable {
     for (int number = pageOf(from); number < pages; number++) {
       ByteBuffer page = page(number);
       for (int i = first(page, at); i < count(page); i++) {
-        Extent extent = Extent.read(page, position(i));
-        if (extent.at() > at || !(extent.content() instanceof Extent.Zeroes)) return at;
+        ChainExtent extent = ChainExtent.read(page, position(i));
+        if (extent.offsetSectors() > at || !(extent.content() instanceof ChainExtent.Zeroes))
+          return at;
         at = extent.end();
         if (at >= to) return to;
       }
@@ -185,12 +188,12 @@ final class ExtentIndex implements Closeable {
   }
 
   private long firstAddress(int page) throws IOException {
-    return Extent.at(page(page), position(0));
+    return ChainExtent.offsetSectors(page(page), position(0));
   }
 
   /** Index of the first extent that ends after the address. */
   private static int first(ByteBuffer page, long at) {
-    return BinarySearch.first(count(page), i -> Extent.end(page, position(i)) > at);
+    return BinarySearch.firstMatch(count(page), i -> ChainExtent.end(page, position(i)) > at);
   }
 
   private static int count(ByteBuffer page) {
@@ -198,46 +201,48 @@ final class ExtentIndex implements Closeable {
   }
 
   private static int position(int index) {
-    return HEADER_BYTES + index * Extent.BYTES;
+    return HEADER_BYTES + index * ChainExtent.BYTES;
   }
 
   /** Reads several pages at once if access is sequential. */
   private ByteBuffer page(int number) throws IOException {
-    if (!memory.pages.isThere(mine(number)) && memory.pages.isThere(mine(number - 1))) {
-      List<Owned<Long>> run =
-          IntStream.range(number, Math.min(number + pagesAtOnce(), pages))
-              .mapToObj(this::mine)
+    if (!chainCache.pages.isCached(cacheKey(number))
+        && chainCache.pages.isCached(cacheKey(number - 1))) {
+      List<OwnedKey<Long>> run =
+          IntStream.range(number, Math.min(number + pagesPerRead(), pages))
+              .mapToObj(this::cacheKey)
               .toList();
-      memory.pages.fetch(run, claimed -> read(number, claimed));
+      chainCache.pages.prefetch(run, claimed -> read(number, claimed));
     }
-    return memory.pages.get(mine(number), () -> read(number, 1).getFirst());
+    return chainCache.pages.get(cacheKey(number), () -> read(number, 1).getFirst());
   }
 
-  private int pagesAtOnce() {
-    return memory.reads.bytesMax() / PAGE_BYTES;
+  private int pagesPerRead() {
+    return chainCache.reads.bytesMax() / PAGE_BYTES;
   }
 
-  private Owned<Long> mine(long page) {
-    return new Owned<>(this, page);
+  private OwnedKey<Long> cacheKey(long page) {
+    return new OwnedKey<>(this, page);
   }
 
-  private List<ByteBuffer> read(int first, int number) throws Unreadable {
+  private List<ByteBuffer> read(int first, int number) throws UnreadableException {
     byte[] all;
     try {
-      all = memory.reads.read(device, (long) first * PAGE_BYTES, number * PAGE_BYTES);
+      all = chainCache.reads.read(device, (long) first * PAGE_BYTES, number * PAGE_BYTES);
     } catch (IOException e) {
-      throw new Unreadable("%s cannot be read: %s".formatted(device, e.getMessage()), e);
+      throw new UnreadableException("%s cannot be read: %s".formatted(device, e.getMessage()), e);
     }
     List<ByteBuffer> read = new ArrayList<>();
     for (int i = 0; i < number; i++) {
       byte[] bytes = Arrays.copyOfRange(all, i * PAGE_BYTES, (i + 1) * PAGE_BYTES);
       ByteBuffer page = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-      boolean isRight =
+      boolean isValid =
           page.getInt(0) == checksum(page)
               && page.getLong(8) == first + i
-              && page.getLong(16) == identity;
-      if (!isRight)
-        throw new Unreadable("page %d of %s is damaged".formatted(first + i, device), null);
+              && page.getLong(16) == fingerprint;
+      if (!isValid)
+        throw new UnreadableException(
+            "page %d of %s is damaged".formatted(first + i, device), null);
       read.add(page);
     }
     return read;
@@ -251,7 +256,7 @@ final class ExtentIndex implements Closeable {
 
   @Override
   public void close() throws IOException {
-    memory.forget(this);
+    chainCache.invalidate(this);
     device.close();
   }
 }

@@ -7,15 +7,15 @@ import java.util.Optional;
 
 /** Extents in ascending order, without overlaps. */
 interface ExtentStream {
-  Optional<Extent> next() throws IOException;
+  Optional<ChainExtent> next() throws IOException;
 
-  static ExtentStream of(List<Extent> sorted) {
-    Iterator<Extent> extents = sorted.iterator();
+  static ExtentStream of(List<ChainExtent> sorted) {
+    Iterator<ChainExtent> extents = sorted.iterator();
     return () -> extents.hasNext() ? Optional.of(extents.next()) : Optional.empty();
   }
 
   /** These extents, with ranks shifted as if {@code diffs} diffs were prepended. */
-  default ExtentStream after(int diffs) {
-    return () -> next().map(extent -> extent.after(diffs));
+  default ExtentStream shiftRanks(int diffs) {
+    return () -> next().map(extent -> extent.shiftRank(diffs));
   }
 }

@@ -3,8 +3,8 @@ package io.backstay.archive.diffs;
 import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.model.Cut;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.Session;
 import io.backstay.wire.Cbor;
 import io.backstay.wlog.SessionUuid;
 import java.io.ByteArrayOutputStream;
@@ -22,8 +22,8 @@ import java.util.function.Function;
 import java.util.zip.CRC32C;
 
 /**
- * The file format of a {@link Segment}. The file is derived from the sidecars and wdiff names, so
- * it can be deleted at any time. Integers are big-endian.
+ * The file format of a {@link DiffSegment}. The file is derived from the sidecars and wdiff names,
+ * so it can be deleted at any time. Integers are big-endian.
  *
  * <pre>
  *    off  size  field
@@ -31,9 +31,9 @@ import java.util.zip.CRC32C;
  *      8     4  bytes h of the summary
  *     12     4  CRC32C of the summary
  *     16     4  CRC32C of the summary and everything after it
- *     20     h  {@link Segment.Summary} as CBOR
+ *     20     h  {@link DiffSegment.Summary} as CBOR
  *   20+h    4n  position of each of the n entries, counted from the first one
- *      .     .  entries: the fields of a {@link KeptDiff}, beginning with the cut at its end
+ *      .     .  entries: the fields of a {@link StoredDiff}, beginning with the cut at its end
  * </pre>
  *
  * <p>An entry omits the fields that all diffs of a segment share. It also omits its first cut,
@@ -44,24 +44,24 @@ final class SegmentFormat {
   static final int HEAD_BYTES_MAX = 16384;
 
   private static final long MAGIC = 0x424b5354_4c535431L;
-  private static final int SUMMARY_AT = 20;
+  private static final int SUMMARY_OFFSET = 20;
 
   private SegmentFormat() {}
 
-  static byte[] encode(Segment.Summary summary, List<KeptDiff> diffs) throws IOException {
+  static byte[] encode(DiffSegment.Summary summary, List<StoredDiff> diffs) throws IOException {
     ByteArrayOutputStream entries = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(entries);
     byte[] head = Cbor.write(summary);
     ByteBuffer positions = ByteBuffer.allocate(Integer.BYTES * diffs.size());
-    for (KeptDiff kept : diffs) {
+    for (StoredDiff storedDiff : diffs) {
       positions.putInt(out.size());
-      write(out, kept);
+      write(out, storedDiff);
     }
     ByteBuffer file =
-        ByteBuffer.allocate(SUMMARY_AT + head.length + positions.limit() + out.size());
-    file.position(SUMMARY_AT).put(head).put(positions.flip()).put(entries.toByteArray());
+        ByteBuffer.allocate(SUMMARY_OFFSET + head.length + positions.limit() + out.size());
+    file.position(SUMMARY_OFFSET).put(head).put(positions.flip()).put(entries.toByteArray());
     file.putLong(0, MAGIC).putInt(8, head.length).putInt(12, checksum(file, head.length));
-    file.putInt(16, checksum(file, file.limit() - SUMMARY_AT));
+    file.putInt(16, checksum(file, file.limit() - SUMMARY_OFFSET));
     return file.array();
   }
 
@@ -69,13 +69,14 @@ final class SegmentFormat {
    * @param head the file, or at least its first {@link #HEAD_BYTES_MAX} bytes
    * @throws IOException if the file is damaged
    */
-  static Segment.Summary summary(byte[] head) throws IOException {
+  static DiffSegment.Summary decodeSummary(byte[] head) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(head);
-    int bytes = head.length < SUMMARY_AT || in.getLong(0) != MAGIC ? -1 : in.getInt(8);
-    if (bytes < 0 || bytes > head.length - SUMMARY_AT || in.getInt(12) != checksum(in, bytes))
+    int bytes = head.length < SUMMARY_OFFSET || in.getLong(0) != MAGIC ? -1 : in.getInt(8);
+    if (bytes < 0 || bytes > head.length - SUMMARY_OFFSET || in.getInt(12) != checksum(in, bytes))
       throw new IOException("its header is damaged");
     return Cbor.read(
-        Arrays.copyOfRange(head, SUMMARY_AT, SUMMARY_AT + bytes), Segment.Summary.class);
+        Arrays.copyOfRange(head, SUMMARY_OFFSET, SUMMARY_OFFSET + bytes),
+        DiffSegment.Summary.class);
   }
 
   /**
@@ -83,26 +84,26 @@ final class SegmentFormat {
    *
    * @throws IOException if the file is damaged, or belongs to another segment
    */
-  static Entries decode(Segment.Summary expected, byte[] file) throws IOException {
+  static Entries decode(DiffSegment.Summary expected, byte[] file) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(file);
-    if (!summary(file).equals(expected)) throw new IOException("it lists different diffs");
-    if (in.getInt(16) != checksum(in, file.length - SUMMARY_AT))
+    if (!decodeSummary(file).equals(expected)) throw new IOException("it lists different diffs");
+    if (in.getInt(16) != checksum(in, file.length - SUMMARY_OFFSET))
       throw new IOException("its checksum is wrong");
-    return new Entries(expected, file, SUMMARY_AT + in.getInt(8));
+    return new Entries(expected, file, SUMMARY_OFFSET + in.getInt(8));
   }
 
   private static int checksum(ByteBuffer file, int bytes) {
     CRC32C crc = new CRC32C();
-    crc.update(file.slice(SUMMARY_AT, bytes));
+    crc.update(file.slice(SUMMARY_OFFSET, bytes));
     return (int) crc.getValue();
   }
 
-  static final class Entries extends AbstractList<KeptDiff> {
-    private final Segment.Summary summary;
+  static final class Entries extends AbstractList<StoredDiff> {
+    private final DiffSegment.Summary summary;
     private final byte[] file;
     private final int positionsAt;
 
-    private Entries(Segment.Summary summary, byte[] file, int positionsAt) {
+    private Entries(DiffSegment.Summary summary, byte[] file, int positionsAt) {
       this.summary = summary;
       this.file = file;
       this.positionsAt = positionsAt;
@@ -118,8 +119,8 @@ final class SegmentFormat {
     }
 
     @Override
-    public KeptDiff get(int index) {
-      KeptDiff first = summary.first();
+    public StoredDiff get(int index) {
+      StoredDiff first = summary.first();
       if (Objects.checkIndex(index, size()) == 0) return first;
       return read(entry(index), first, readCut(entry(index - 1), first.end()));
     }
@@ -133,25 +134,25 @@ final class SegmentFormat {
 
   // ---- entries; each reader mirrors the writer above it
 
-  private static void write(DataOutputStream out, KeptDiff kept) throws IOException {
-    write(out, kept.end());
-    out.writeBoolean(kept.diff().mergeable());
-    write(out, kept.diff().time());
-    if (kept.diff().compared()) write(out, kept.session());
-    out.writeInt(kept.cuts());
-    out.writeInt(kept.packs());
-    write(out, kept.quietUntil(), time -> write(out, time));
-    out.writeBoolean(kept.sharesTime());
-    out.writeLong(kept.volumeBytes());
-    out.writeLong(kept.fileBytes());
-    out.writeInt(kept.checksum());
-    out.writeByte(kept.proof().ordinal());
+  private static void write(DataOutputStream out, StoredDiff storedDiff) throws IOException {
+    write(out, storedDiff.end());
+    out.writeBoolean(storedDiff.diff().mergeable());
+    write(out, storedDiff.diff().time());
+    if (storedDiff.diff().compared()) write(out, storedDiff.session());
+    out.writeInt(storedDiff.cuts());
+    out.writeInt(storedDiff.packs());
+    write(out, storedDiff.quietUntil(), time -> write(out, time));
+    out.writeBoolean(storedDiff.sharesTime());
+    out.writeLong(storedDiff.volumeBytes());
+    out.writeLong(storedDiff.fileBytes());
+    out.writeInt(storedDiff.checksum());
+    out.writeByte(storedDiff.proof().ordinal());
   }
 
-  private static KeptDiff read(ByteBuffer in, KeptDiff first, Cut begin) {
+  private static StoredDiff read(ByteBuffer in, StoredDiff first, Cut begin) {
     Cut end = readCut(in, first.end());
     boolean compared = first.diff().compared();
-    return new KeptDiff(
+    return new StoredDiff(
         new Diff(
             Snap.clean(begin.gid()), Snap.clean(end.gid()), in.get() != 0, compared, readTime(in)),
         compared ? readSession(in, first.session()) : first.session(),
@@ -167,7 +168,8 @@ final class SegmentFormat {
         PROOFS.get(in.get()));
   }
 
-  private static final List<Point.Proof> PROOFS = List.of(Point.Proof.values());
+  private static final List<Point.ConsistencyProof> PROOFS =
+      List.of(Point.ConsistencyProof.values());
 
   private static void write(DataOutputStream out, Cut cut) throws IOException {
     out.writeInt(cut.session());
@@ -197,15 +199,15 @@ final class SegmentFormat {
         read(in, ByteBuffer::getInt));
   }
 
-  private static void write(DataOutputStream out, Session session) throws IOException {
+  private static void write(DataOutputStream out, LogSession session) throws IOException {
     out.writeLong(session.uuid().high());
     out.writeLong(session.uuid().low());
     write(out, session.firstGid(), out::writeLong);
     out.writeLong(session.firstLsid());
   }
 
-  private static Session readSession(ByteBuffer in, Session sameNumber) {
-    return new Session(
+  private static LogSession readSession(ByteBuffer in, LogSession sameNumber) {
+    return new LogSession(
         sameNumber.number(),
         new SessionUuid(in.getLong(), in.getLong()),
         read(in, ByteBuffer::getLong),

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -14,8 +14,8 @@ import java.util.function.Predicate;
 /**
  * A cache limited by size in bytes. If another thread is already loading a value, the caller waits
  * for that thread, so nothing is loaded twice. Values are shared and must not be modified. A
- * value's reusable memory is released once the value has been evicted and no thread {@link #use
- * uses} it.
+ * value's reusable memory is released once the value has been evicted and no thread {@link
+ * #withValue uses} it.
  */
 final class SharedCache<K, V> {
   interface Loader<V> {
@@ -23,7 +23,7 @@ final class SharedCache<K, V> {
   }
 
   /** Loads the values of the first {@code count} keys of a list. */
-  interface RunLoader<V> {
+  interface BatchLoader<V> {
     List<V> load(int number) throws IOException;
   }
 
@@ -32,78 +32,78 @@ final class SharedCache<K, V> {
     void read(V value);
   }
 
-  interface Weight<V> {
+  interface Weigher<V> {
     long bytes(V value);
   }
 
   private final long bytesMax;
-  private final Weight<V> weight;
-  private final Consumer<V> gone;
-  private final Guard lock = new Guard();
+  private final Weigher<V> weigher;
+  private final Consumer<V> onEvicted;
+  private final CloseableLock lock = new CloseableLock();
   private final LinkedHashMap<K, Slot<V>> slots = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
 
   private static final class Slot<V> {
-    final CompletableFuture<V> coming = new CompletableFuture<>();
+    final CompletableFuture<V> future = new CompletableFuture<>();
 
     /** Null while loading, and after a failed load. */
     V value;
 
     long bytes;
     int users;
-    boolean isForgotten;
+    boolean isEvicted;
   }
 
   /** Creates a cache for values that the garbage collector frees. */
-  SharedCache(long bytesMax, Weight<V> weight) {
-    this(bytesMax, weight, value -> {});
+  SharedCache(long bytesMax, Weigher<V> weigher) {
+    this(bytesMax, weigher, value -> {});
   }
 
   /**
-   * @param gone called with each loaded value once it is no longer in use
+   * @param onEvicted called with each loaded value once it is no longer in use
    */
-  SharedCache(long bytesMax, Weight<V> weight, Consumer<V> gone) {
+  SharedCache(long bytesMax, Weigher<V> weigher, Consumer<V> onEvicted) {
     this.bytesMax = bytesMax;
-    this.weight = weight;
-    this.gone = gone;
+    this.weigher = weigher;
+    this.onEvicted = onEvicted;
   }
 
   /** Returns the value from the cache, or loads it. Failures are not cached. */
   V get(K key, Loader<V> loader) throws IOException {
-    Slot<V> slot = claimToUse(key, loader);
+    Slot<V> slot = acquire(key, loader);
     try {
-      return await(slot.coming);
+      return await(slot.future);
     } finally {
-      leave(slot);
+      release(slot);
     }
   }
 
   /** Like {@link #get}, for reusable memory: the value is valid only during the callback. */
-  void use(K key, Loader<V> loader, Reader<V> reader) throws IOException {
-    Slot<V> slot = claimToUse(key, loader);
+  void withValue(K key, Loader<V> loader, Reader<V> reader) throws IOException {
+    Slot<V> slot = acquire(key, loader);
     try {
-      reader.read(await(slot.coming));
+      reader.read(await(slot.future));
     } finally {
-      leave(slot);
+      release(slot);
     }
   }
 
-  private Slot<V> claimToUse(K key, Loader<V> loader) throws IOException {
+  private Slot<V> acquire(K key, Loader<V> loader) throws IOException {
     Slot<V> mine = new Slot<>();
     Slot<V> slot = claim(key, mine, 1);
     if (slot == mine) load(List.of(key), List.of(mine), number -> List.of(loader.load()));
     return slot;
   }
 
-  private void leave(Slot<V> slot) {
-    try (var _ = lock.hold()) {
+  private void release(Slot<V> slot) {
+    try (var _ = lock.acquire()) {
       slot.users--;
-      giveBackIfGone(slot);
+      recycleIfEvicted(slot);
     }
   }
 
   /** Loads values in order, stopping at the first key that is cached or being loaded. */
-  void fetch(List<K> run, RunLoader<V> loader) throws IOException {
+  void prefetch(List<K> run, BatchLoader<V> loader) throws IOException {
     List<Slot<V>> mine = new ArrayList<>();
     for (K key : run) {
       Slot<V> slot = new Slot<>();
@@ -114,13 +114,13 @@ final class SharedCache<K, V> {
   }
 
   /** Loads the claimed values, and passes each result or error to any waiting threads. */
-  private void load(List<K> keys, List<Slot<V>> claimed, RunLoader<V> loader) throws IOException {
+  private void load(List<K> keys, List<Slot<V>> claimed, BatchLoader<V> loader) throws IOException {
     Throwable failure = null;
     try {
       List<V> values = loader.load(claimed.size());
       for (int i = 0; i < claimed.size(); i++) {
-        claimed.get(i).coming.complete(values.get(i));
-        loaded(claimed.get(i), values.get(i));
+        claimed.get(i).future.complete(values.get(i));
+        onLoaded(claimed.get(i), values.get(i));
       }
     } catch (IOException | RuntimeException | Error e) {
       failure = e;
@@ -128,49 +128,49 @@ final class SharedCache<K, V> {
     } finally {
       for (int i = 0; failure != null && i < claimed.size(); i++) {
         remove(keys.get(i), claimed.get(i));
-        claimed.get(i).coming.completeExceptionally(failure);
+        claimed.get(i).future.completeExceptionally(failure);
       }
     }
   }
 
   /** Makes a value the next to be evicted, unless it is used again. */
-  void usedUp(K key) {
-    try (var _ = lock.hold()) {
+  void markForEviction(K key) {
+    try (var _ = lock.acquire()) {
       Slot<V> known = slots.get(key);
       if (known != null) slots.putFirst(key, known);
     }
   }
 
   /** Whether {@link #get} would be a cache hit. */
-  boolean isThere(K key) {
-    try (var _ = lock.hold()) {
+  boolean isCached(K key) {
+    try (var _ = lock.acquire()) {
       Slot<V> known = slots.get(key);
-      return known != null && known.coming.isDone();
+      return known != null && known.future.isDone();
     }
   }
 
   /** Whether the value is cached or being loaded. */
-  boolean isKnown(K key) {
-    try (var _ = lock.hold()) {
+  boolean isCachedOrLoading(K key) {
+    try (var _ = lock.acquire()) {
       return slots.containsKey(key);
     }
   }
 
   /** Removes all matching values, including those still being loaded. */
-  void forget(Predicate<K> which) {
-    try (var _ = lock.hold()) {
+  void invalidateIf(Predicate<K> which) {
+    try (var _ = lock.acquire()) {
       slots
           .entrySet()
           .removeIf(entry -> {
             if (!which.test(entry.getKey())) return false;
-            forgotten(entry.getValue());
+            markEvicted(entry.getValue());
             return true;
           });
     }
   }
 
   private Slot<V> claim(K key, Slot<V> mine, int users) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       Slot<V> known = slots.get(key);
       Slot<V> claimed = known == null ? mine : known;
       claimed.users += users;
@@ -179,39 +179,39 @@ final class SharedCache<K, V> {
     }
   }
 
-  private void loaded(Slot<V> slot, V value) {
-    try (var _ = lock.hold()) {
+  private void onLoaded(Slot<V> slot, V value) {
+    try (var _ = lock.acquire()) {
       slot.value = value;
-      if (slot.isForgotten) {
-        giveBackIfGone(slot);
+      if (slot.isEvicted) {
+        recycleIfEvicted(slot);
         return;
       }
-      slot.bytes = weight.bytes(value);
+      slot.bytes = weigher.bytes(value);
       bytes += slot.bytes;
       Iterator<Slot<V>> oldest = slots.values().iterator();
       while (bytes > bytesMax && oldest.hasNext()) {
         Slot<V> old = oldest.next();
         if (old.value == null) continue; // still being loaded
         oldest.remove();
-        forgotten(old);
+        markEvicted(old);
       }
     }
   }
 
   /** Called after the slot has been removed from the map. */
-  private void forgotten(Slot<V> slot) {
+  private void markEvicted(Slot<V> slot) {
     bytes -= slot.bytes;
-    slot.isForgotten = true;
-    giveBackIfGone(slot);
+    slot.isEvicted = true;
+    recycleIfEvicted(slot);
   }
 
   /** Releases the memory once the value has been loaded and removed, and has no users left. */
-  private void giveBackIfGone(Slot<V> slot) {
-    if (slot.isForgotten && slot.users == 0 && slot.value != null) gone.accept(slot.value);
+  private void recycleIfEvicted(Slot<V> slot) {
+    if (slot.isEvicted && slot.users == 0 && slot.value != null) onEvicted.accept(slot.value);
   }
 
   private void remove(K key, Slot<V> slot) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       slots.remove(key, slot);
     }
   }

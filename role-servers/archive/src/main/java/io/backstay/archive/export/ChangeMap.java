@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -9,17 +9,17 @@ import java.util.Optional;
 
 /**
  * Bitmap of the 4 KiB blocks that clients of a writable export have changed. The pages are stored
- * in files, and recently used pages are cached in memory ({@link RecentPages}), so memory use does
- * not grow with the volume or with the changes.
+ * in files, and recently used pages are cached in memory ({@link ChangeMapCache}), so memory use
+ * does not grow with the volume or with the changes.
  *
  * <p>Any thread may read, but only one thread at a time may change the map. A page in memory is
  * never changed, only replaced.
  */
 final class ChangeMap {
-  static final int CHANGED_BLOCK = 4096;
+  static final int BLOCK_BYTES = 4096;
 
-  /** Number of longs in one page, as in {@link MapPage}. */
-  static final int WORDS = MapPage.WORDS;
+  /** Number of longs in one page, as in {@link ChangeMapPage}. */
+  static final int WORDS = ChangeMapPage.WORDS;
 
   /** One page covers 126 MiB. */
   static final int BLOCKS_PER_PAGE = WORDS * Long.SIZE;
@@ -27,18 +27,18 @@ final class ChangeMap {
   private static final long[] NONE = new long[WORDS];
 
   /** Stores the current pages in files. Not thread-safe. */
-  interface Files {
+  interface PageStore {
     /** Empty if the page has no changed blocks. */
     Optional<long[]> read(int number) throws IOException;
 
     void write(int number, long[] blocks) throws IOException;
   }
 
-  private final Files files;
-  private final RecentPages recent;
+  private final PageStore pageStore;
+  private final ChangeMapCache recent;
 
   /** Held while a page is read or written, and until its in-memory copy has been updated. */
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
 
   /** Pages that were changed since the last {@link #takeUnflushed}. */
   private BitSet unflushed;
@@ -46,14 +46,14 @@ final class ChangeMap {
   /**
    * @param unflushed pages that may have changed since the last flush; this map takes ownership
    */
-  ChangeMap(Files files, RecentPages recent, BitSet unflushed) {
-    this.files = files;
+  ChangeMap(PageStore pageStore, ChangeMapCache recent, BitSet unflushed) {
+    this.pageStore = pageStore;
     this.recent = recent;
     this.unflushed = unflushed;
   }
 
   static long blocksOf(long sizeBytes) {
-    return (sizeBytes + CHANGED_BLOCK - 1) / CHANGED_BLOCK;
+    return (sizeBytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
   }
 
   static int pagesOf(long sizeBytes) {
@@ -67,11 +67,11 @@ final class ChangeMap {
   // ---- queries
 
   boolean isChanged(long block) throws IOException {
-    return in(block, block + 1).isChanged(block);
+    return changedBlocks(block, block + 1).isChanged(block);
   }
 
   /** The changed blocks in {@code [from, to)}. May wait for the disk. */
-  ChangedBlocks in(long from, long to) throws IOException {
+  ChangedBlocks changedBlocks(long from, long to) throws IOException {
     int first = pageOf(from);
     List<long[]> pages = new ArrayList<>(1);
     for (int number = first; number <= pageOf(to - 1); number++) pages.add(page(number));
@@ -79,7 +79,7 @@ final class ChangeMap {
   }
 
   /** Non-blocking variant for event loops: empty if the map would have to be read from disk. */
-  Optional<ChangedBlocks> inMemory(long from, long to) {
+  Optional<ChangedBlocks> changedBlocksIfCached(long from, long to) {
     int first = pageOf(from);
     List<long[]> pages = new ArrayList<>(1);
     for (int number = first; number <= pageOf(to - 1); number++) {
@@ -94,8 +94,8 @@ final class ChangeMap {
   long[] page(int number) throws IOException {
     Optional<long[]> known = recent.get(this, number);
     if (known.isPresent()) return known.get();
-    try (var _ = lock.hold()) {
-      long[] read = files.read(number).orElse(NONE);
+    try (var _ = lock.acquire()) {
+      long[] read = pageStore.read(number).orElse(NONE);
       recent.put(this, number, read);
       return read;
     }
@@ -104,23 +104,23 @@ final class ChangeMap {
   // ---- changing
 
   /** Marks the blocks {@code [from, to)} as changed. The marks survive a process restart. */
-  void change(long from, long to) throws IOException {
+  void markChanged(long from, long to) throws IOException {
     for (int number = pageOf(from); number <= pageOf(to - 1); number++) {
-      Optional<long[]> page = with(page(number), number, from, to);
+      Optional<long[]> page = withMarked(page(number), number, from, to);
       if (page.isPresent()) replace(number, page.get());
     }
   }
 
   private void replace(int number, long[] page) throws IOException {
-    try (var _ = lock.hold()) {
-      files.write(number, page);
+    try (var _ = lock.acquire()) {
+      pageStore.write(number, page);
       recent.put(this, number, page);
       unflushed.set(number);
     }
   }
 
   /** A copy of the page with {@code [from, to)} marked; empty if the range is already marked. */
-  static Optional<long[]> with(long[] page, int number, long from, long to) {
+  static Optional<long[]> withMarked(long[] page, int number, long from, long to) {
     long first = (long) number * BLOCKS_PER_PAGE;
     int start = (int) Math.max(0, from - first);
     int end = (int) Math.min(BLOCKS_PER_PAGE, to - first);
@@ -143,20 +143,20 @@ final class ChangeMap {
 
   /** The pages changed since the last call. If the flush fails, the caller must hand them back. */
   BitSet takeUnflushed() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       BitSet taken = unflushed;
       unflushed = new BitSet();
       return taken;
     }
   }
 
-  void giveBack(BitSet pages) {
-    try (var _ = lock.hold()) {
+  void restoreUnflushed(BitSet pages) {
+    try (var _ = lock.acquire()) {
       unflushed.or(pages);
     }
   }
 
-  void forget() {
-    recent.forget(this);
+  void evictPages() {
+    recent.invalidate(this);
   }
 }

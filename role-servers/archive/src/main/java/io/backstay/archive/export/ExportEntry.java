@@ -24,8 +24,8 @@ record ExportEntry(
   }
 
   ExportEntry {
-    Names.require("export", name);
-    Names.require("volume", volume);
+    Names.requireValid("export", name);
+    Names.requireValid("volume", volume);
     Objects.requireNonNull(since, "since");
     Objects.requireNonNull(phase, "phase");
   }
@@ -35,11 +35,11 @@ record ExportEntry(
         wanted.name(), wanted.volume(), wanted.gid(), wanted.writable(), now, Phase.OPENING);
   }
 
-  ExportEntry in(Phase newPhase) {
+  ExportEntry withPhase(Phase newPhase) {
     return new ExportEntry(name, volume, gid, writable, since, newPhase);
   }
 
-  boolean isAsWanted(Command.OpenExport wanted) {
+  boolean matches(Command.OpenExport wanted) {
     return volume.equals(wanted.volume()) && gid == wanted.gid() && writable == wanted.writable();
   }
 

@@ -2,9 +2,9 @@ package io.backstay.archive.export;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Answer;
+import io.backstay.nbd.Export.Callback;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
  * point's own threads ("crew"), and one read serves all requests that are waiting for the page.
  *
  * <p><b>Read-ahead.</b> A read counts as sequential if the previous page is cached, or if the page
- * itself was read ahead. The next {@link #AHEAD} pages are then read, unless other requests are
- * waiting for the crew.
+ * itself was read ahead. The next {@link #READ_AHEAD} pages are then read, unless other requests
+ * are waiting for the crew.
  *
  * <p><b>Memory.</b> All frames are allocated before the first read, so that memory cannot run out
  * later. If all are in use, the least recently used page is evicted. A frame is taken only when a
@@ -37,20 +37,20 @@ final class PageCache {
   private static final int PAGE_BYTES = PointReader.PAGE_BYTES;
 
   /** Number of pages to read ahead (1 MiB). */
-  static final int AHEAD = 16;
+  static final int READ_AHEAD = 16;
 
-  private record Key(CachedPoint point, long number) {
+  private record Key(CachedPointReader point, long number) {
     Key plus(long pages) {
       return new Key(point, number + pages);
     }
   }
 
   /** Where to copy a page's data once the page has been read. */
-  private record Waiter(int from, ByteBuffer into, Answer answer) {}
+  private record Waiter(int from, ByteBuffer into, Callback callback) {}
 
   /** A page that is being read, on demand or as read-ahead. */
-  private record Coming(List<Waiter> waiters) {
-    boolean isAhead() {
+  private record PendingPage(List<Waiter> waiters) {
+    boolean isReadAhead() {
       return waiters.isEmpty();
     }
   }
@@ -66,8 +66,8 @@ final class PageCache {
   }
 
   private final int frames;
-  private final Guard lock = new Guard();
-  private final Map<Key, Coming> coming = new HashMap<>();
+  private final CloseableLock lock = new CloseableLock();
+  private final Map<Key, PendingPage> loading = new HashMap<>();
 
   /** The most recently used page is at the end. */
   private final Map<Key, Page> pages = new LinkedHashMap<>(64, 0.75f, true);
@@ -80,83 +80,83 @@ final class PageCache {
   }
 
   /** Allocates the memory unless it is already allocated. */
-  void reserve() {
-    try (var _ = lock.hold()) {
+  void allocate() {
+    try (var _ = lock.acquire()) {
       if (reserved) return;
-      ByteBuffer all = BufferPool.aligned(frames * PAGE_BYTES);
+      ByteBuffer all = BufferPool.allocateAligned(frames * PAGE_BYTES);
       for (int i = 0; i < frames; i++) idleFrames.push(all.slice(i * PAGE_BYTES, PAGE_BYTES));
       reserved = true;
     }
   }
 
   /** See {@link Export#read}. */
-  int read(CachedPoint point, long offset, ByteBuffer into, Answer answer) {
-    SplitRequest gather = new SplitRequest(answer);
+  int read(CachedPointReader point, long offset, ByteBuffer into, Callback callback) {
+    SplitRequest gather = new SplitRequest(callback);
     long end = offset + into.remaining();
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       for (long at = offset; at < end; ) {
         int from = (int) (at % PAGE_BYTES);
         int length = (int) Math.min(PAGE_BYTES - from, end - at);
         ByteBuffer piece = into.slice(into.position() + (int) (at - offset), length);
-        want(new Key(point, at / PAGE_BYTES), from, piece, gather);
+        request(new Key(point, at / PAGE_BYTES), from, piece, gather);
         at += length;
       }
     }
     return gather.result();
   }
 
-  private void want(Key key, int from, ByteBuffer into, SplitRequest gather) {
+  private void request(Key key, int from, ByteBuffer into, SplitRequest gather) {
     Page page = pages.get(key);
     if (page != null) {
       into.put(0, page.bytes, from, into.remaining());
-      if (page.ahead) fetchBehind(key);
+      if (page.ahead) readAhead(key);
       page.ahead = false;
       return;
     }
-    Coming found = coming.get(key);
-    boolean readsOn = found == null ? isHere(key.plus(-1)) : found.isAhead();
+    PendingPage found = loading.get(key);
+    boolean isSequential = found == null ? isCached(key.plus(-1)) : found.isReadAhead();
     if (found == null) found = fetch(key);
-    found.waiters.add(new Waiter(from, into, gather.part()));
-    if (readsOn) fetchBehind(key);
+    found.waiters.add(new Waiter(from, into, gather.addPart()));
+    if (isSequential) readAhead(key);
   }
 
-  private boolean isHere(Key key) {
-    return pages.containsKey(key) || coming.containsKey(key);
+  private boolean isCached(Key key) {
+    return pages.containsKey(key) || loading.containsKey(key);
   }
 
-  private Coming fetch(Key key) {
-    Coming fetched = new Coming(new ArrayList<>(2));
-    coming.put(key, fetched);
-    key.point.crew().add(() -> fill(key, fetched));
+  private PendingPage fetch(Key key) {
+    PendingPage fetched = new PendingPage(new ArrayList<>(2));
+    loading.put(key, fetched);
+    key.point.executor().submit(() -> fill(key, fetched));
     return fetched;
   }
 
-  private void fetchBehind(Key key) {
-    if (key.point.crew().isBusy()) return;
-    for (int i = 1; i <= AHEAD; i++) {
+  private void readAhead(Key key) {
+    if (key.point.executor().isBusy()) return;
+    for (int i = 1; i <= READ_AHEAD; i++) {
       Key next = key.plus(i);
       if (next.number * PAGE_BYTES >= key.point.sizeBytes()) return;
-      if (!isHere(next)) fetch(next);
+      if (!isCached(next)) fetch(next);
     }
   }
 
   /** Runs on one of the point's reader threads. */
-  private void fill(Key key, Coming fetched) {
+  private void fill(Key key, PendingPage fetched) {
     ByteBuffer frame = frame();
     int error = read(key, frame);
     List<Waiter> waiters;
-    try (var _ = lock.hold()) {
-      coming.remove(key);
+    try (var _ = lock.acquire()) {
+      loading.remove(key);
       waiters = fetched.waiters;
       if (error == Export.DONE) {
         for (Waiter waiter : waiters)
           waiter.into.put(0, frame, waiter.from, waiter.into.remaining());
-        pages.put(key, new Page(frame, fetched.isAhead()));
+        pages.put(key, new Page(frame, fetched.isReadAhead()));
       } else {
         idleFrames.push(frame);
       }
     }
-    for (Waiter waiter : waiters) waiter.answer.done(error);
+    for (Waiter waiter : waiters) waiter.callback.complete(error);
   }
 
   private static int read(Key key, ByteBuffer frame) {
@@ -176,7 +176,7 @@ final class PageCache {
   }
 
   private ByteBuffer frame() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       if (!idleFrames.isEmpty()) return idleFrames.pop();
       Iterator<Page> oldest = pages.values().iterator();
       ByteBuffer frame = oldest.next().bytes;
@@ -186,8 +186,8 @@ final class PageCache {
   }
 
   /** Evicts the pages of a point that is no longer read. */
-  void forget(CachedPoint point) {
-    try (var _ = lock.hold()) {
+  void invalidate(CachedPointReader point) {
+    try (var _ = lock.acquire()) {
       pages
           .entrySet()
           .removeIf(entry -> {

@@ -1,41 +1,41 @@
 package io.backstay.archive.export;
 
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Answer;
+import io.backstay.nbd.Export.Callback;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Collects the results of the parts of a split request, and responds when all are done. */
-final class SplitRequest implements Answer {
-  private final Answer whole;
+final class SplitRequest implements Callback {
+  private final Callback whole;
 
   /** Number of unfinished parts, plus one while parts are still being started. */
-  private final AtomicInteger missing = new AtomicInteger(1);
+  private final AtomicInteger outstanding = new AtomicInteger(1);
 
   private final AtomicInteger error = new AtomicInteger(Export.DONE);
 
-  SplitRequest(Answer whole) {
+  SplitRequest(Callback whole) {
     this.whole = whole;
   }
 
   /** Adds a part, and returns the callback for its result. */
-  Answer part() {
-    missing.incrementAndGet();
+  Callback addPart() {
+    outstanding.incrementAndGet();
     return this;
   }
 
-  /** Handles the return value of an export method that was passed a {@link #part}. */
-  void said(int result) {
-    if (result != Export.LATER) done(result);
+  /** Handles the return value of an export method that was passed a {@link #addPart}. */
+  void onReturned(int result) {
+    if (result != Export.DEFERRED) complete(result);
   }
 
   @Override
-  public void done(int partError) {
+  public void complete(int partError) {
     error.compareAndSet(Export.DONE, partError);
-    if (missing.decrementAndGet() == 0) whole.done(error.get());
+    if (outstanding.decrementAndGet() == 0) whole.complete(error.get());
   }
 
   /** Call this after starting all parts. Returns the result of the whole request. */
   int result() {
-    return missing.decrementAndGet() == 0 ? error.get() : Export.LATER;
+    return outstanding.decrementAndGet() == 0 ? error.get() : Export.DEFERRED;
   }
 }

@@ -2,8 +2,8 @@ package io.backstay.archive.export;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
+import io.backstay.seam.Env;
 import io.backstay.seam.NoSpaceException;
-import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -13,13 +13,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A writable, copy-on-write export of a point. The point never changes; written data goes to a
- * {@link WriteLayer}.
+ * {@link CopyOnWriteLayer}.
  *
  * <pre>
  *   write, trim, zeroes   one thread, in the order of arrival, acknowledged once they would survive a process crash
  *   flush, or durable     another thread, once for all waiting requests
  *   read                  changed blocks from the layer, at once if they are in the page cache; the
- *                         others as in {@link PointExport}
+ *                         others as in {@link ReadOnlyExport}
  * </pre>
  */
 final class WritableExport implements Export {
@@ -27,20 +27,21 @@ final class WritableExport implements Export {
 
   private final String name;
   private final String description;
-  private final CachedPoint point;
-  private final WriteLayer layer;
-  private final ThreadPool writer;
-  private final ThreadPool flusher;
-  private final Flushes flushes;
+  private final CachedPointReader point;
+  private final CopyOnWriteLayer layer;
+  private final ExportExecutor writer;
+  private final ExportExecutor flusher;
+  private final FlushCoalescer flushes;
 
-  WritableExport(String name, String description, CachedPoint point, WriteLayer layer, Time time) {
+  WritableExport(
+      String name, String description, CachedPointReader point, CopyOnWriteLayer layer, Env env) {
     this.name = name;
     this.description = description;
     this.point = point;
     this.layer = layer;
-    this.writer = new ThreadPool(time, name + "/write", 1);
-    this.flusher = new ThreadPool(time, name + "/flush", 1);
-    this.flushes = new Flushes(name, layer, flusher);
+    this.writer = new ExportExecutor(env, name + "/write", 1);
+    this.flusher = new ExportExecutor(env, name + "/flush", 1);
+    this.flushes = new FlushCoalescer(name, layer, flusher);
   }
 
   @Override
@@ -59,13 +60,13 @@ final class WritableExport implements Export {
   }
 
   @Override
-  public boolean readOnly() {
+  public boolean isReadOnly() {
     return false;
   }
 
   @Override
   public int blockBytesMin() {
-    return PointExport.blockBytesMin(sizeBytes());
+    return ReadOnlyExport.blockBytesMin(sizeBytes());
   }
 
   // ---- changes
@@ -76,35 +77,35 @@ final class WritableExport implements Export {
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
-    return change(durable, answer, () -> layer.write(offset, data));
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+    return submitChange(durable, callback, () -> layer.write(offset, data));
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
-    return change(durable, answer, () -> layer.trim(offset, lengthBytes));
+  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+    return submitChange(durable, callback, () -> layer.trim(offset, lengthBytes));
   }
 
   @Override
-  public int zeroes(
+  public int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer) {
-    if (!keepSpace) return trim(offset, lengthBytes, durable, answer);
+      Callback callback) {
+    if (!keepSpace) return trim(offset, lengthBytes, durable, callback);
     if (onlyIfFast) return Errno.ENOTSUP;
-    return change(durable, answer, () -> layer.writeZeroes(offset, lengthBytes));
+    return submitChange(durable, callback, () -> layer.writeZeroes(offset, lengthBytes));
   }
 
-  private int change(boolean durable, Answer answer, Change change) {
-    writer.add(() -> {
+  private int submitChange(boolean durable, Callback callback, Change change) {
+    writer.submit(() -> {
       int error = errno(change);
-      if (durable && error == DONE) flushes.add(answer);
-      else answer.done(error);
+      if (durable && error == DONE) flushes.submit(callback);
+      else callback.complete(error);
     });
-    return LATER;
+    return DEFERRED;
   }
 
   private int errno(Change change) {
@@ -121,106 +122,110 @@ final class WritableExport implements Export {
   }
 
   @Override
-  public int flush(Answer answer) {
-    flushes.add(answer);
-    return LATER;
+  public int flush(Callback callback) {
+    flushes.submit(callback);
+    return DEFERRED;
   }
 
   // ---- reading
 
   @Override
-  public int read(long offset, ByteBuffer into, Answer answer) {
+  public int read(long offset, ByteBuffer into, Callback callback) {
     long end = ChangeMap.blocksOf(offset + into.remaining());
-    Optional<ChangedBlocks> known = layer.map().inMemory(offset / ChangeMap.CHANGED_BLOCK, end);
-    if (known.isPresent()) return read(offset, into, known.get(), answer);
-    point.crew().add(() -> readLater(offset, into, answer));
-    return LATER;
+    Optional<ChangedBlocks> known =
+        layer.map().changedBlocksIfCached(offset / ChangeMap.BLOCK_BYTES, end);
+    if (known.isPresent()) return read(offset, into, known.get(), callback);
+    point.executor().submit(() -> readAsync(offset, into, callback));
+    return DEFERRED;
   }
 
   /** For reads that must first load the map of changed blocks from disk. */
-  private void readLater(long offset, ByteBuffer into, Answer answer) {
-    int[] result = {LATER};
+  private void readAsync(long offset, ByteBuffer into, Callback callback) {
+    int[] result = {DEFERRED};
     int error =
-        errno(() -> result[0] = read(offset, into, changed(offset, into.remaining()), answer));
-    if (error != DONE) answer.done(error);
-    else if (result[0] != LATER) answer.done(result[0]);
+        errno(() -> result[0] = read(offset, into, changed(offset, into.remaining()), callback));
+    if (error != DONE) callback.complete(error);
+    else if (result[0] != DEFERRED) callback.complete(result[0]);
   }
 
   private ChangedBlocks changed(long offset, long lengthBytes) throws IOException {
     return layer
         .map()
-        .in(offset / ChangeMap.CHANGED_BLOCK, ChangeMap.blocksOf(offset + lengthBytes));
+        .changedBlocks(offset / ChangeMap.BLOCK_BYTES, ChangeMap.blocksOf(offset + lengthBytes));
   }
 
-  private int read(long offset, ByteBuffer into, ChangedBlocks blocks, Answer answer) {
-    SplitRequest gather = new SplitRequest(answer);
-    pieces(
+  private int read(long offset, ByteBuffer into, ChangedBlocks blocks, Callback callback) {
+    SplitRequest gather = new SplitRequest(callback);
+    forEachPiece(
         offset,
         into.remaining(),
         blocks,
         (from, to, changed) -> {
           int at = into.position() + (int) (from - offset);
           ByteBuffer piece = into.slice(at, (int) (to - from));
-          gather.said(
+          gather.onReturned(
               changed
-                  ? readChanged(from, piece, gather.part())
-                  : point.read(from, piece, gather.part()));
+                  ? readChanged(from, piece, gather.addPart())
+                  : point.read(from, piece, gather.addPart()));
         });
     return gather.result();
   }
 
-  private int readChanged(long from, ByteBuffer into, Answer part) {
+  private int readChanged(long from, ByteBuffer into, Callback part) {
     try {
       if (layer.readNow(from, into)) return DONE;
     } catch (IOException e) {
       LOG.error("export {}: a read at offset {} failed", name, from, e);
       return Errno.EIO;
     }
-    point.crew().add(() -> part.done(errno(() -> layer.read(from, into))));
-    return LATER;
+    point.executor().submit(() -> part.complete(errno(() -> layer.read(from, into))));
+    return DEFERRED;
   }
 
   /** Receives the parts of a range in order. */
-  private interface Pieces<E extends Exception> {
-    void add(long from, long to, boolean changed) throws E;
+  private interface PieceConsumer<E extends Exception> {
+    void accept(long from, long to, boolean changed) throws E;
   }
 
-  private static <E extends Exception> void pieces(
-      long offset, long lengthBytes, ChangedBlocks blocks, Pieces<E> into) throws E {
+  private static <E extends Exception> void forEachPiece(
+      long offset, long lengthBytes, ChangedBlocks blocks, PieceConsumer<E> into) throws E {
     long end = offset + lengthBytes;
     long endBlock = ChangeMap.blocksOf(end);
     for (long at = offset; at < end; ) {
-      long block = at / ChangeMap.CHANGED_BLOCK;
+      long block = at / ChangeMap.BLOCK_BYTES;
       boolean changed = blocks.isChanged(block);
       long next =
           changed ? blocks.nextUnchanged(block, endBlock) : blocks.nextChanged(block, endBlock);
-      long to = Math.min(end, next * ChangeMap.CHANGED_BLOCK);
-      into.add(at, to, changed);
+      long to = Math.min(end, next * ChangeMap.BLOCK_BYTES);
+      into.accept(at, to, changed);
       at = to;
     }
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
-    long length = Math.min(lengthBytes, ExtentWalk.RANGE_BYTES_MAX);
-    point.crew().add(() -> answer.done(errno(() -> tell(offset, length, into))));
-    return LATER;
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+    long length = Math.min(lengthBytes, ExtentWalker.RANGE_BYTES_MAX);
+    point
+        .executor()
+        .submit(() -> callback.complete(errno(() -> reportExtents(offset, length, into))));
+    return DEFERRED;
   }
 
-  private void tell(long offset, long lengthBytes, Extents into) throws IOException {
-    pieces(
+  private void reportExtents(long offset, long lengthBytes, ExtentConsumer into)
+      throws IOException {
+    forEachPiece(
         offset,
         lengthBytes,
         changed(offset, lengthBytes),
         (from, to, changed) -> {
-          if (changed) ExtentWalk.tell(layer, from, to, into);
-          else ExtentWalk.tell(point.reader(), from, to, into);
+          if (changed) ExtentWalker.reportExtents(layer, from, to, into);
+          else ExtentWalker.reportExtents(point.reader(), from, to, into);
         });
   }
 
   /** Waits for running requests to finish. Call only after the last request has been submitted. */
-  void finish() throws InterruptedException {
-    writer.finish();
-    flusher.finish();
+  void awaitIdle() throws InterruptedException {
+    writer.awaitIdle();
+    flusher.awaitIdle();
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Serves points of an archive over NBD immediately, without a restore (rule X8). Start reading at
- * {@link io.backstay.archive.export.OpenExports}. {@link io.backstay.archive.export.PointExport}
- * handles reads, and {@link io.backstay.archive.export.WritableExport} handles writes.
+ * {@link io.backstay.archive.export.PointExportRegistry}. {@link
+ * io.backstay.archive.export.ReadOnlyExport} handles reads, and {@link
+ * io.backstay.archive.export.WritableExport} handles writes.
  */
 package io.backstay.archive.export;

@@ -1,26 +1,26 @@
 package io.backstay.archive.files;
 
-import io.backstay.archive.export.OpenExports;
-import io.backstay.archive.export.Points;
+import io.backstay.archive.export.PointExportRegistry;
+import io.backstay.archive.export.PointProvider;
 import io.backstay.archive.images.PointImage;
 import io.backstay.files.FileEntry;
-import io.backstay.model.GivenCommand;
-import io.backstay.model.Pass;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.AccessToken;
+import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.DamagedDataException;
+import io.backstay.seam.Env;
 import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.Time;
-import io.backstay.server.CommandRights;
-import io.backstay.server.GivenCommands;
-import io.backstay.server.RoleParts;
-import io.backstay.transfer.Prefetch;
+import io.backstay.server.AuditLog;
+import io.backstay.server.CommandAuthoriser;
+import io.backstay.server.ServerContext;
+import io.backstay.transfer.RangePrefetcher;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
-import io.backstay.wire.ExportFacts;
+import io.backstay.wire.ExportInfo;
 import io.backstay.wire.Message;
 import java.io.Closeable;
 import java.io.IOException;
@@ -51,14 +51,14 @@ public final class FileService {
   static final int IMAGES_MAX = 4;
 
   /** How often passes are checked again, and idle points are closed. */
-  private static final Duration CHECK_EVERY = Duration.ofSeconds(10);
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
 
-  private static final int LISTED_AT_ONCE = 32;
+  private static final int LIST_BATCH = 32;
 
   /** A listing is kept in memory. Operators get up to this many entries. */
   private static final int ENTRIES_MAX = 200_000;
 
-  private static final int ENTRIES_WITH_PASS_MAX = 10_000;
+  private static final int ENTRIES_WITH_TOKEN_MAX = 10_000;
   private static final String HOLDER = "download/";
 
   /**
@@ -66,96 +66,109 @@ public final class FileService {
    *
    * @param log where downloads are recorded
    */
-  public record Host(FileSystems fileSystems, GivenCommands log) {}
+  public record HostServices(FileSystemProvider fileSystems, AuditLog log) {}
 
   /** Opens a held point. */
-  public interface Images {
-    PointImage open(String volume, long gid) throws RefusedException, IOException;
+  public interface ImageOpener {
+    PointImage open(String volume, long gid) throws BackstayException, IOException;
   }
 
-  private final RoleParts parts;
-  private final Time time;
-  private final Host host;
-  private final OpenExports exports;
-  private final Points holds;
-  private final Images images;
-  private final OpenPoints points;
+  private final ServerContext context;
+  private final Env env;
+  private final HostServices host;
+  private final PointExportRegistry exports;
+  private final PointProvider holds;
+  private final ImageOpener images;
+  private final PointMountCache points;
   private final PeriodicTask watcher;
-  private final Set<Reader> readers = ConcurrentHashMap.newKeySet();
+  private final Set<DownloadSession> readers = ConcurrentHashMap.newKeySet();
   private final Semaphore readerSlots = new Semaphore(READERS_MAX);
   private final Semaphore imageSlots = new Semaphore(IMAGES_MAX);
 
   /** Separate from the archive's pool, so that slow downloads cannot stall backups. */
   private final BufferPool buffers;
 
-  public FileService(RoleParts parts, Host host, OpenExports exports, Points holds, Images images) {
-    this.parts = parts;
-    this.time = parts.time();
+  public FileService(
+      ServerContext context,
+      HostServices host,
+      PointExportRegistry exports,
+      PointProvider holds,
+      ImageOpener images) {
+    this.context = context;
+    this.env = context.env();
     this.host = host;
     this.exports = exports;
     this.holds = holds;
     this.images = images;
-    this.points = new OpenPoints(this::mount, time);
+    this.points = new PointMountCache(this::mount, env);
     this.watcher =
-        new PeriodicTask(time, "serve all downloads of files", CHECK_EVERY, this::checkReaders);
-    this.buffers = parts.buffers(IMAGES_MAX * (Prefetch.AHEAD + 4), Message.ImageChunk.RANGE_BYTES);
+        new PeriodicTask(env, "serve all downloads of files", CHECK_INTERVAL, this::checkReaders);
+    this.buffers =
+        context.newBufferPool(
+            IMAGES_MAX * (RangePrefetcher.AHEAD + 4), Message.ImageChunk.RANGE_BYTES);
   }
 
   public void start() throws IOException {
     host.fileSystems().cleanUp();
-    for (Points.Held held : holds.held(HOLDER)) holds.release(held.volume(), held.holder());
+    for (PointProvider.HeldPoint held : holds.listHolds(HOLDER))
+      holds.release(held.volume(), held.holder());
     watcher.start();
   }
 
   public void stop() {
     watcher.stop();
-    readers.forEach(Reader::disconnect);
+    readers.forEach(DownloadSession::disconnect);
     points.close();
   }
 
   private void checkReaders() throws IOException, InterruptedException {
-    for (Reader reader : readers) reader.check(this::authorise);
+    for (DownloadSession downloadSession : readers) downloadSession.check(this::authorise);
     points.closeIdle();
-    for (Reader reader : readers) reader.requireProgress();
+    for (DownloadSession downloadSession : readers) downloadSession.requireProgress();
   }
 
   public void serve(Channel channel, Message.OpenFiles open)
-      throws RefusedException, IOException, InterruptedException {
-    CommandRights.requireReader(channel.peer(), open, parts.config().name());
-    String user = authorise(open).map(Pass::holder).orElse(channel.peer().name());
-    take(readerSlots, "requests for files", READERS_MAX);
-    Reader reader = new Reader(channel, open, time);
+      throws BackstayException, IOException, InterruptedException {
+    CommandAuthoriser.requireReader(channel.peer(), open, context.config().name());
+    String user = authorise(open).map(AccessToken::displayName).orElse(channel.peer().name());
+    acquireSlot(readerSlots, "requests for files", READERS_MAX);
+    DownloadSession downloadSession = new DownloadSession(channel, open, env);
     try {
-      admit(reader);
-      if (open.wanted() == Message.OpenFiles.Wanted.LIST) onOwnThread(() -> list(reader, open));
-      else download(reader, open, user, channel.peer().name());
+      admit(downloadSession);
+      if (open.mode() == Message.OpenFiles.Mode.LIST)
+        runOnOwnThread(() -> list(downloadSession, open));
+      else download(downloadSession, open, user, channel.peer().name());
     } finally {
-      readers.remove(reader);
+      readers.remove(downloadSession);
       readerSlots.release();
     }
   }
 
-  private Optional<Pass> authorise(Message.OpenFiles open)
-      throws RefusedException, IOException, InterruptedException {
-    if (open.pass().isEmpty()) return Optional.empty();
-    Pass pass = parts.grants().checkPass(open.pass().get());
-    pass.require(
-        Pass.Right.FILES, open.volume(), parts.servers().catalog().revocations(), time.now());
-    return Optional.of(pass);
+  private Optional<AccessToken> authorise(Message.OpenFiles open)
+      throws BackstayException, IOException, InterruptedException {
+    if (open.token().isEmpty()) return Optional.empty();
+    AccessToken token = context.grantVerifier().verifyToken(open.token().get());
+    token.requireAccess(
+        AccessToken.Right.FILES,
+        open.volume(),
+        context.servers().catalog().revocations(),
+        env.now());
+    return Optional.of(token);
   }
 
-  private synchronized void admit(Reader reader) throws RefusedException {
-    reader.requireRoom(readers);
-    readers.add(reader);
+  private synchronized void admit(DownloadSession downloadSession) throws BackstayException {
+    downloadSession.requireQuota(readers);
+    readers.add(downloadSession);
   }
 
-  private static void take(Semaphore slots, String what, int limit) throws RefusedException {
-    if (!slots.tryAcquire()) throw busy(what, limit);
+  private static void acquireSlot(Semaphore slots, String what, int limit)
+      throws BackstayException {
+    if (!slots.tryAcquire()) throw busyError(what, limit);
   }
 
-  static RefusedException busy(String what, int limit) {
-    return new RefusedException(
-        Refusal.of(RefusalCode.BUSY, "too many %s are in progress".formatted(what))
+  static BackstayException busyError(String what, int limit) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.BUSY, "too many %s are in progress".formatted(what))
             .found("%d, the limit".formatted(limit))
             .next("try again when a download has finished"));
   }
@@ -164,18 +177,18 @@ public final class FileService {
    * A read from a file system blocks in the kernel until this process has served the export. On a
    * virtual thread, it could occupy the carrier that the export needs.
    */
-  private Optional<String> onOwnThread(Callable<Optional<String>> work)
-      throws RefusedException, IOException, InterruptedException {
+  private Optional<String> runOnOwnThread(Callable<Optional<String>> work)
+      throws BackstayException, IOException, InterruptedException {
     FutureTask<Optional<String>> task = new FutureTask<>(work);
-    time.forkPlatform("read files", task);
+    env.forkPlatform("read files", task);
     try {
       return task.get();
     } catch (ExecutionException e) {
-      if (e.getCause() instanceof RefusedException refused) throw refused;
+      if (e.getCause() instanceof BackstayException refused) throw refused;
       if (e.getCause() instanceof ChannelClosedException closed) throw closed;
       if (e.getCause() instanceof IOException failed)
-        throw new RefusedException(
-            Refusal.of(RefusalCode.OTHER, "the files cannot be read")
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.OTHER, "the files cannot be read")
                 .found(String.valueOf(failed.getMessage()))
                 .next(
                     "try another point, or use the file system's own tools: backstay export open"));
@@ -183,49 +196,56 @@ public final class FileService {
     }
   }
 
-  private Optional<String> list(Reader reader, Message.OpenFiles open)
-      throws RefusedException, IOException, InterruptedException {
-    try (OpenPoints.Shared point = points.use(open.volume(), open.gid())) {
-      reader.whenStalled(point::discard);
-      FileSystems.Disk disk = point.disk();
-      if (open.path().isEmpty() && open.partition().isEmpty() && disk.readable().size() != 1) {
-        reader.send(
+  private Optional<String> list(DownloadSession downloadSession, Message.OpenFiles open)
+      throws BackstayException, IOException, InterruptedException {
+    try (PointMountCache.SharedMount point = points.acquire(open.volume(), open.gid())) {
+      downloadSession.onStall(point::discard);
+      FileSystemProvider.Disk disk = point.disk();
+      if (open.path().isEmpty()
+          && open.partition().isEmpty()
+          && disk.readablePartitions().size() != 1) {
+        downloadSession.send(
             new Message.FilesFound(
                 disk.partitions(), Optional.empty(), FileEntry.directory(""), false));
-        return reader.end(Optional.empty());
+        return downloadSession.finish(Optional.empty());
       }
       int limit =
           Math.clamp(
-              open.limit(), 1, open.pass().isPresent() ? ENTRIES_WITH_PASS_MAX : ENTRIES_MAX);
-      FileSystems.Found found = find(reader, disk, open, limit);
-      List<FileEntry> all = found.entries();
+              open.limit(), 1, open.token().isPresent() ? ENTRIES_WITH_TOKEN_MAX : ENTRIES_MAX);
+      FileSystemProvider.LookupResult lookupResult = find(downloadSession, disk, open, limit);
+      List<FileEntry> all = lookupResult.entries();
       int count = (int) Math.min(all.size(), open.limit());
-      for (int from = 0; from < count; from += LISTED_AT_ONCE)
-        reader.send(
-            new Message.FilesListed(all.subList(from, Math.min(count, from + LISTED_AT_ONCE))));
-      return reader.end(
+      for (int from = 0; from < count; from += LIST_BATCH)
+        downloadSession.send(
+            new Message.FilesListed(all.subList(from, Math.min(count, from + LIST_BATCH))));
+      return downloadSession.finish(
           Optional.of("the directory has more entries")
-              .filter(_ -> found.hasMore() || count < all.size()));
+              .filter(_ -> lookupResult.hasMore() || count < all.size()));
     }
   }
 
-  private static FileSystems.Found find(
-      Reader reader, FileSystems.Disk disk, Message.OpenFiles open, int entriesMax)
-      throws RefusedException, IOException, InterruptedException {
-    FileSystems.Found found = disk.find(open.path(), open.partition().orElse(null), entriesMax);
-    reader.send(
+  private static FileSystemProvider.LookupResult find(
+      DownloadSession downloadSession,
+      FileSystemProvider.Disk disk,
+      Message.OpenFiles open,
+      int entriesMax)
+      throws BackstayException, IOException, InterruptedException {
+    FileSystemProvider.LookupResult lookupResult =
+        disk.find(open.path(), open.partition().orElse(null), entriesMax);
+    downloadSession.send(
         new Message.FilesFound(
             disk.partitions(),
-            Optional.of(found.partition().name()),
-            found.entry(),
-            disk.wasRepaired(found.partition())));
-    return found;
+            Optional.of(lookupResult.partition().name()),
+            lookupResult.entry(),
+            disk.wasRepaired(lookupResult.partition())));
+    return lookupResult;
   }
 
   /** The server's log has the start of a download, and the log of commands its outcome. */
-  private void download(Reader reader, Message.OpenFiles open, String user, String from)
-      throws RefusedException, IOException, InterruptedException {
-    boolean isImage = reader.isImage();
+  private void download(
+      DownloadSession downloadSession, Message.OpenFiles open, String user, String from)
+      throws BackstayException, IOException, InterruptedException {
+    boolean isImage = downloadSession.isImage();
     String command =
         "download %s --gid %d%s%s"
             .formatted(
@@ -234,21 +254,23 @@ public final class FileService {
                 open.partition().map(" --partition %s"::formatted).orElse(""),
                 isImage ? "" : " /" + open.path());
     LOG.info("{} at {}: {}", user, from, command);
-    Instant began = time.now();
-    int exit = RefusalCode.OTHER.exitCode();
+    Instant began = env.now();
+    int exit = ErrorCode.OTHER.exitCode();
     try {
       Optional<String> problem =
-          isImage ? sendImage(reader, open) : onOwnThread(() -> copy(reader, open));
-      exit = problem.isEmpty() ? 0 : RefusalCode.PARTIAL_FAILURE.exitCode();
-    } catch (RefusedException e) {
-      exit = e.refusal().code().exitCode();
+          isImage
+              ? sendImage(downloadSession, open)
+              : runOnOwnThread(() -> copy(downloadSession, open));
+      exit = problem.isEmpty() ? 0 : ErrorCode.PARTIAL_FAILURE.exitCode();
+    } catch (BackstayException e) {
+      exit = e.error().code().exitCode();
       throw e;
     } finally {
-      record(new GivenCommand(began, user, from, command, exit));
+      audit(new AuditEntry(began, user, from, command, exit));
     }
   }
 
-  private void record(GivenCommand download) {
+  private void audit(AuditEntry download) {
     try {
       host.log().add(download);
     } catch (IOException e) {
@@ -256,50 +278,53 @@ public final class FileService {
     }
   }
 
-  private Optional<String> copy(Reader reader, Message.OpenFiles open)
-      throws RefusedException, IOException, InterruptedException {
-    try (OpenPoints.Shared point = points.use(open.volume(), open.gid())) {
-      reader.whenStalled(point::discard);
-      FileSystems.Found found = find(reader, point.disk(), open, 1);
-      return reader.end(point.disk().copy(found.partition(), found.path(), reader));
+  private Optional<String> copy(DownloadSession downloadSession, Message.OpenFiles open)
+      throws BackstayException, IOException, InterruptedException {
+    try (PointMountCache.SharedMount point = points.acquire(open.volume(), open.gid())) {
+      downloadSession.onStall(point::discard);
+      FileSystemProvider.LookupResult lookupResult = find(downloadSession, point.disk(), open, 1);
+      return downloadSession.finish(
+          point.disk().copy(lookupResult.partition(), lookupResult.path(), downloadSession));
     }
   }
 
-  private Optional<String> sendImage(Reader reader, Message.OpenFiles open)
-      throws RefusedException, IOException, InterruptedException {
-    String holder = HOLDER + Long.toHexString(time.random().nextLong());
-    take(imageSlots, "downloads of whole points", IMAGES_MAX);
+  private Optional<String> sendImage(DownloadSession downloadSession, Message.OpenFiles open)
+      throws BackstayException, IOException, InterruptedException {
+    String holder = HOLDER + Long.toHexString(env.random().nextLong());
+    acquireSlot(imageSlots, "downloads of whole points", IMAGES_MAX);
     try (Closeable _ = imageSlots::release;
         Closeable _ = () -> holds.release(open.volume(), holder)) {
       holds.hold(open.volume(), open.gid(), holder);
       try (PointImage image = images.open(open.volume(), open.gid());
-          Prefetch ranges = new Prefetch(time, buffers, image, 0)) {
-        reader.sendImage(image.sizeBytes(), ranges);
+          RangePrefetcher ranges = new RangePrefetcher(env, buffers, image, 0)) {
+        downloadSession.sendImage(image.sizeBytes(), ranges);
       }
     } catch (DamagedDataException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
               .found(e.getMessage())
               .next(
                   "choose another point or archive; to repair this one: backstay doctor "
                       + open.volume()));
     }
-    return reader.end(Optional.empty());
+    return downloadSession.finish(Optional.empty());
   }
 
-  private OpenPoints.Opened mount(String volume, long gid)
-      throws RefusedException, IOException, InterruptedException {
-    ExportFacts export = exports.openTemporary(volume, gid);
+  private PointMountCache.MountedPoint mount(String volume, long gid)
+      throws BackstayException, IOException, InterruptedException {
+    ExportInfo export = exports.openTemporary(volume, gid);
     try {
-      return new Mounted(exports, export, host.fileSystems().open(export.nbdUri().orElseThrow()));
-    } catch (RefusedException | IOException | InterruptedException | RuntimeException e) {
+      return new ExportMount(
+          exports, export, host.fileSystems().open(export.nbdUri().orElseThrow()));
+    } catch (BackstayException | IOException | InterruptedException | RuntimeException e) {
       exports.close(new Command.CloseExport(volume, export.name()));
       throw e;
     }
   }
 
-  private record Mounted(OpenExports exports, ExportFacts export, FileSystems.Disk disk)
-      implements OpenPoints.Opened {
+  private record ExportMount(
+      PointExportRegistry exports, ExportInfo export, FileSystemProvider.Disk disk)
+      implements PointMountCache.MountedPoint {
     @Override
     public boolean isServed() {
       return exports.isServed(export.name());
@@ -315,7 +340,7 @@ public final class FileService {
     private void closeExport() throws IOException {
       try {
         exports.close(new Command.CloseExport(export.volume(), export.name()));
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         throw new IOException("close the export " + export.name(), e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();

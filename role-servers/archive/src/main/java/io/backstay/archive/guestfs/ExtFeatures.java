@@ -32,7 +32,7 @@ record ExtFeatures(int incompatible, int readOnlyCompatible) {
   }
 
   /** Whether 7-Zip reads the file system exactly, once its journal has been replayed. */
-  boolean suitsSevenZip() {
+  boolean isReadableBySevenZip() {
     return (incompatible & ~(KNOWN_TO_SEVEN_ZIP | NEEDS_RECOVERY)) == 0
         && (readOnlyCompatible & BIGALLOC) == 0;
   }

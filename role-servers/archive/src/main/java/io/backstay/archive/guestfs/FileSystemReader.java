@@ -2,14 +2,14 @@ package io.backstay.archive.guestfs;
 
 import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileSink;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.util.Optional;
 
 /** Reads the files of one file system. Paths have no leading slash; the root is "". */
 interface FileSystemReader {
   /** The entry's path relative to {@code top}; empty if it is elsewhere. */
-  static Optional<String> relative(String entry, String top) {
+  static Optional<String> relativize(String entry, String top) {
     if (entry.equals(top)) return Optional.of("");
     String prefix = top.isEmpty() ? "" : top + "/";
     return entry.startsWith(prefix)
@@ -22,10 +22,11 @@ interface FileSystemReader {
    *     such path, or if it leads through a symbolic link
    */
   Optional<DirectoryListing> list(String path, int entriesMax)
-      throws RefusedException, IOException, InterruptedException;
+      throws BackstayException, IOException, InterruptedException;
 
   /** The target, if the path is a symbolic link. Its parents must not be links. */
-  Optional<String> link(String path) throws RefusedException, IOException, InterruptedException;
+  Optional<String> readLink(String path)
+      throws BackstayException, IOException, InterruptedException;
 
   /**
    * Copies a file, or a directory with everything in it.
@@ -34,5 +35,5 @@ interface FileSystemReader {
    *     damaged
    */
   Optional<String> copy(String path, FileSink sink)
-      throws RefusedException, IOException, InterruptedException;
+      throws BackstayException, IOException, InterruptedException;
 }

@@ -1,9 +1,9 @@
 package io.backstay.archive.guestfs;
 
-import io.backstay.archive.files.FileSystems;
-import io.backstay.device.Tools;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.archive.files.FileSystemProvider;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.BackstayException;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -19,48 +19,51 @@ import org.slf4j.LoggerFactory;
  * Reads file systems with this host's tools. Each open point has a directory below /tmp, because
  * the unprivileged programs cannot enter the archive's directory.
  */
-public final class GuestFileSystems implements FileSystems {
+public final class GuestFileSystems implements FileSystemProvider {
   private static final Logger LOG = LoggerFactory.getLogger(GuestFileSystems.class);
 
   private static final List<String> PROGRAMS =
       List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv");
 
-  private final Tools tools;
-  private final Time time;
+  private final ProgramRunner programRunner;
+  private final Env env;
   private final String prefix;
-  private final Appliances appliances;
+  private final AppliancePool appliances;
   private final AtomicLong opened = new AtomicLong(ProcessHandle.current().pid());
 
   /**
    * @param archive distinguishes this archive from the others on the host
    */
-  public GuestFileSystems(Tools tools, Time time, String archive) {
-    this(tools, time, archive, Appliances.RUNNING_MAX);
+  public GuestFileSystems(ProgramRunner programRunner, Env env, String archive) {
+    this(programRunner, env, archive, AppliancePool.RUNNING_MAX);
   }
 
-  GuestFileSystems(Tools tools, Time time, String archive, int appliancesMax) {
-    this.tools = tools;
-    this.time = time;
-    this.appliances = new Appliances(tools, time, appliancesMax);
+  GuestFileSystems(ProgramRunner programRunner, Env env, String archive, int appliancesMax) {
+    this.programRunner = programRunner;
+    this.env = env;
+    this.appliances = new AppliancePool(programRunner, env, appliancesMax);
     this.prefix = "backstay-files-%s-".formatted(archive);
   }
 
   /** Why an archive on this host could not read single files; empty if it could. */
-  public static Optional<String> obstacle(Tools tools) {
-    return tools
-        .missing(PROGRAMS)
+  public static Optional<String> unavailableReason(ProgramRunner programRunner) {
+    return programRunner
+        .missingPrograms(PROGRAMS)
         .map(missing ->
             "archives on this host cannot restore single files without %s; on Debian and Ubuntu: apt install %s"
                 .formatted(missing, MountedExport.PACKAGES));
   }
 
   @Override
-  public Disk open(String nbdUri) throws RefusedException, IOException, InterruptedException {
-    tools.require(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
+  public Disk open(String nbdUri) throws BackstayException, IOException, InterruptedException {
+    programRunner.requireInstalled(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
     Path directory = Files.createTempDirectory(prefix);
-    UnprivilegedUser user = UnprivilegedUser.of(tools, directory, opened.incrementAndGet());
-    return PointFiles.of(
-        tools, user, appliances, new MountedExport(tools, time, user, nbdUri, directory));
+    ProcessSandbox user = ProcessSandbox.of(programRunner, directory, opened.incrementAndGet());
+    return PointFileBrowser.of(
+        programRunner,
+        user,
+        appliances,
+        new MountedExport(programRunner, env, user, nbdUri, directory));
   }
 
   /** Never fails, because single files are less important than the archive's start. */
@@ -73,7 +76,8 @@ public final class GuestFileSystems implements FileSystems {
         if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
             && Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS)
                 .getName()
-                .equals(System.getProperty("user.name"))) MountedExport.remove(tools, directory);
+                .equals(System.getProperty("user.name")))
+          MountedExport.unmountAndDelete(programRunner, directory);
     } catch (IOException e) {
       LOG.warn("could not remove {}/{}*: {}", temporary, prefix, e.toString());
     } catch (InterruptedException e) {

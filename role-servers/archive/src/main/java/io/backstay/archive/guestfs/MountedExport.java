@@ -1,10 +1,10 @@
 package io.backstay.archive.guestfs;
 
-import io.backstay.device.Tools;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
+import io.backstay.device.ProgramRunner;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.seam.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,36 +22,36 @@ import java.util.stream.Stream;
 final class MountedExport implements Closeable {
   static final String PACKAGES = "nbdfuse nbdkit fuse3";
 
-  private static final Duration LOOK_EVERY = Duration.ofMillis(10);
-  private static final int LOOKS_MAX = 1500;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
+  private static final int POLLS_MAX = 1500;
 
-  private final Tools tools;
-  private final Time time;
-  private final UnprivilegedUser sandboxUser;
+  private final ProgramRunner programRunner;
+  private final Env env;
+  private final ProcessSandbox sandbox;
   private final String nbdUri;
   private final Path directory;
   private final List<Process> serving = new CopyOnWriteArrayList<>();
 
   MountedExport(
-      Tools tools, Time time, UnprivilegedUser sandboxUser, String nbdUri, Path directory) {
-    this.tools = tools;
-    this.time = time;
-    this.sandboxUser = sandboxUser;
+      ProgramRunner programRunner, Env env, ProcessSandbox sandbox, String nbdUri, Path directory) {
+    this.programRunner = programRunner;
+    this.env = env;
+    this.sandbox = sandbox;
     this.nbdUri = nbdUri;
     this.directory = directory;
   }
 
-  Path whole() throws IOException, InterruptedException, RefusedException {
-    return show("disk", List.of(nbdUri));
+  Path mountWhole() throws IOException, InterruptedException, BackstayException {
+    return mount("disk", List.of(nbdUri));
   }
 
-  Path part(String name, long offset, long length)
-      throws IOException, InterruptedException, RefusedException {
-    return show(
+  Path mountRange(String name, long offset, long length)
+      throws IOException, InterruptedException, BackstayException {
+    return mount(
         name,
         List.of(
             "[",
-            tools.path("nbdkit"),
+            programRunner.path("nbdkit"),
             "--exit-with-parent",
             "--filter=offset",
             "nbd",
@@ -61,39 +61,39 @@ final class MountedExport implements Closeable {
             "]"));
   }
 
-  private Path show(String name, List<String> source)
-      throws IOException, InterruptedException, RefusedException {
+  private Path mount(String name, List<String> source)
+      throws IOException, InterruptedException, BackstayException {
     Path mount = Files.createTempDirectory(directory, name);
     Path file = mount.resolve("disk");
     // Only this mount modifies the export, so kernel caching is safe.
     List<String> command =
         new ArrayList<>(
             List.of(
-                tools.path("setpriv"),
+                programRunner.path("setpriv"),
                 "--pdeathsig",
                 "TERM",
-                tools.path("nbdfuse"),
+                programRunner.path("nbdfuse"),
                 "-o",
                 "kernel_cache"));
-    if (sandboxUser.isAnotherUser()) command.addAll(List.of("-o", "allow_other"));
+    if (sandbox.usesSeparateUser()) command.addAll(List.of("-o", "allow_other"));
     command.add(file.toString());
     command.addAll(source);
     Path errors = directory.resolve(name + ".stderr");
     Process process =
-        UnprivilegedUser.startLasting(
-            time,
+        ProcessSandbox.startLongLived(
+            env,
             new ProcessBuilder(command)
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .redirectError(errors.toFile()));
     serving.add(process);
     for (int i = 0; !Files.exists(file); i++) {
-      if (i == LOOKS_MAX || !process.isAlive())
-        throw new RefusedException(
-            Refusal.of(RefusalCode.OTHER, "the point cannot be mounted as a file")
+      if (i == POLLS_MAX || !process.isAlive())
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.OTHER, "the point cannot be mounted as a file")
                 .attempted("show %s with nbdfuse".formatted(nbdUri))
                 .found(Files.readString(errors).strip())
                 .next("give the archive's user access to /dev/fuse and fusermount3"));
-      time.sleep(LOOK_EVERY);
+      env.sleep(POLL_INTERVAL);
     }
     return file;
   }
@@ -103,22 +103,23 @@ final class MountedExport implements Closeable {
   public void close() throws IOException {
     try {
       for (Process process : serving) process.destroyForcibly().waitFor();
-      remove(tools, directory);
+      unmountAndDelete(programRunner, directory);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
   /** Unmounts and deletes everything in the directory, and then the directory itself. */
-  static void remove(Tools tools, Path directory) throws IOException, InterruptedException {
+  static void unmountAndDelete(ProgramRunner programRunner, Path directory)
+      throws IOException, InterruptedException {
     // Unlike a walk in Java, 'rm' cannot be led astray by a directory that is replaced by a link.
-    Path scratch = directory.resolve(UnprivilegedUser.SCRATCH);
+    Path scratch = directory.resolve(ProcessSandbox.SCRATCH);
     if (Files.exists(scratch))
-      tools.run("rm", "-rf", "--one-file-system", "--", scratch.toString());
+      programRunner.run("rm", "-rf", "--one-file-system", "--", scratch.toString());
     try (Stream<Path> all = Files.list(directory)) {
       for (Path one : all.toList()) {
         if (!one.toString().endsWith(".stderr"))
-          tools.succeeds("fusermount3", "-uz", one.toString());
+          programRunner.succeeds("fusermount3", "-uz", one.toString());
         Files.deleteIfExists(one);
       }
     }

@@ -2,16 +2,16 @@ package io.backstay.archive.images;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Hold;
+import io.backstay.model.LogSession;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Session;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
-import io.backstay.volume.Deletion;
-import io.backstay.volume.Ledger;
+import io.backstay.model.VolumeRecord;
+import io.backstay.volume.DeletionMarker;
 import io.backstay.volume.LedgerEntry;
+import io.backstay.volume.OperationLedger;
 import io.backstay.volume.StateTable;
 import io.backstay.volume.VolumeMetadata;
 import io.backstay.wire.Reply;
@@ -49,22 +49,22 @@ import java.util.stream.Stream;
 public record ArchiveVolume(
     String volume,
     State state,
-    Optional<Signed> signed,
-    Optional<ProtectionRecord> record,
-    List<Image> images,
+    Optional<SignedContent> signed,
+    Optional<VolumeRecord> record,
+    List<ImageRecord> images,
     Optional<PartialImage> partial,
     List<Hold> holds,
     long nextGid,
     long nextSerial,
-    FollowedSessions sessions,
-    Ledger ledger,
+    AcceptedSessions sessions,
+    OperationLedger ledger,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> retention,
     PolicyHistory policies,
     CheckResults checks,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Deletion> deletion,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<Long, Deletion> deletedPoints)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<DeletionMarker> deletion,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<Long, DeletionMarker> deletedPoints)
     implements VolumeMetadata<ArchiveVolume> {
-  /** No volume will reach either limit in its lifetime (see {@link #mayReach}). */
+  /** No volume will reach either limit in its lifetime (see {@link #isPlausible}). */
   private static final int SESSIONS_AHEAD_MAX = 100_000;
 
   private static final long GIDS_AHEAD_MAX = 1L << 48;
@@ -77,34 +77,43 @@ public record ArchiveVolume(
   }
 
   /** How long a hold lasts after its operation is parked (rule X10). */
-  public static final Duration HELD_AFTER_PARKING = Duration.ofHours(24);
+  public static final Duration HOLD_AFTER_PARKING = Duration.ofHours(24);
 
   public static final StateTable<State> TABLE =
       new StateTable<>(
           "archive",
           List.of(
-              new StateTable.Row<>(State.CLEAR, OperationKind.ADD_VOLUME, State.SYNC_READY),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.FULL_BACKUP, State.ARCHIVED),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.RESIZE, State.SYNC_READY),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.SET_VOLUME, State.SYNC_READY),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.SET_RETENTION, State.SYNC_READY),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.BUCKET, State.SYNC_READY),
-              new StateTable.Row<>(State.SYNC_READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.FULL_BACKUP, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.HASH_BACKUP, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.REPLICATE, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.RESTORE, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.VERIFY, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.HEAL, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.DELETE_POINT, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.RETAIN, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.APPLY, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.MERGE, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.RESIZE, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.SET_VOLUME, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.SET_RETENTION, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.BUCKET, State.ARCHIVED),
-              new StateTable.Row<>(State.ARCHIVED, OperationKind.CLEAR_VOLUME, State.CLEAR)));
+              new StateTable.Transition<>(State.CLEAR, OperationKind.ADD_VOLUME, State.SYNC_READY),
+              new StateTable.Transition<>(
+                  State.SYNC_READY, OperationKind.FULL_BACKUP, State.ARCHIVED),
+              new StateTable.Transition<>(State.SYNC_READY, OperationKind.RESIZE, State.SYNC_READY),
+              new StateTable.Transition<>(
+                  State.SYNC_READY, OperationKind.SET_VOLUME, State.SYNC_READY),
+              new StateTable.Transition<>(
+                  State.SYNC_READY, OperationKind.SET_RETENTION, State.SYNC_READY),
+              new StateTable.Transition<>(State.SYNC_READY, OperationKind.BUCKET, State.SYNC_READY),
+              new StateTable.Transition<>(
+                  State.SYNC_READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
+              new StateTable.Transition<>(
+                  State.ARCHIVED, OperationKind.FULL_BACKUP, State.ARCHIVED),
+              new StateTable.Transition<>(
+                  State.ARCHIVED, OperationKind.HASH_BACKUP, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.REPLICATE, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.RESTORE, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.VERIFY, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.HEAL, State.ARCHIVED),
+              new StateTable.Transition<>(
+                  State.ARCHIVED, OperationKind.DELETE_POINT, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.RETAIN, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.APPLY, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.MERGE, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.RESIZE, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.SET_VOLUME, State.ARCHIVED),
+              new StateTable.Transition<>(
+                  State.ARCHIVED, OperationKind.SET_RETENTION, State.ARCHIVED),
+              new StateTable.Transition<>(State.ARCHIVED, OperationKind.BUCKET, State.ARCHIVED),
+              new StateTable.Transition<>(
+                  State.ARCHIVED, OperationKind.CLEAR_VOLUME, State.CLEAR)));
 
   public ArchiveVolume {
     deletedPoints = deletedPoints == null ? Map.of() : Map.copyOf(deletedPoints);
@@ -122,7 +131,7 @@ public record ArchiveVolume(
     }
   }
 
-  public static ArchiveVolume unknown(String volume) {
+  public static ArchiveVolume empty(String volume) {
     return new ArchiveVolume(
         volume,
         State.CLEAR,
@@ -133,8 +142,8 @@ public record ArchiveVolume(
         List.of(),
         0,
         0,
-        FollowedSessions.NONE,
-        Ledger.EMPTY,
+        AcceptedSessions.NONE,
+        OperationLedger.EMPTY,
         Optional.empty(),
         PolicyHistory.NONE,
         CheckResults.NONE,
@@ -150,53 +159,53 @@ public record ArchiveVolume(
     return nextSerial == 0 && nextGid == 0 && images.isEmpty();
   }
 
-  public Optional<Image> image(long gid) {
+  public Optional<ImageRecord> image(long gid) {
     return images.stream().filter(image -> image.point().gid() == gid).findFirst();
   }
 
-  Optional<Image> newest() {
+  Optional<ImageRecord> newest() {
     return images.isEmpty() ? Optional.empty() : Optional.of(images.getLast());
   }
 
   /** The image that this operation sent. */
-  public Optional<Image> sentBy(String operation) {
+  public Optional<ImageRecord> imageSentBy(String operation) {
     return images.stream().filter(image -> image.operation().equals(operation)).findFirst();
   }
 
   @Override
-  public ArchiveVolume with(Ledger newLedger) {
-    return change(fields -> fields.ledger = newLedger);
+  public ArchiveVolume withLedger(OperationLedger newLedger) {
+    return change(builder -> builder.ledger = newLedger);
   }
 
   @Override
-  public ArchiveVolume ended(LedgerEntry entry, Instant now) {
+  public ArchiveVolume withFinished(LedgerEntry entry, Instant now) {
     return VolumeMetadata.super
-        .ended(entry, now)
-        .change(fields -> fields.checks = checks.after(entry));
+        .withFinished(entry, now)
+        .change(builder -> builder.checks = checks.withResult(entry));
   }
 
   /** Drops reports of damage that no longer exists. */
-  public ArchiveVolume withoutDoubts(Predicate<LedgerEntry> over) {
-    List<LedgerEntry> left = checks.doubts().stream().filter(over.negate()).toList();
-    return change(fields -> fields.checks = new CheckResults(left, checks.proven()));
+  public ArchiveVolume withoutFoundDamage(Predicate<LedgerEntry> over) {
+    List<LedgerEntry> left = checks.foundDamage().stream().filter(over.negate()).toList();
+    return change(builder -> builder.checks = new CheckResults(left, checks.proven()));
   }
 
   /** Running operations are not carried over to the renamed volume. */
   @Override
-  public Optional<ArchiveVolume> named(String newName) {
+  public Optional<ArchiveVolume> withQuarantineName(String newName) {
     if (newName.equals(volume)) return Optional.of(this);
     return Optional.of(
-        change(fields -> {
-          fields.volume = newName;
-          fields.ledger = ledger.ended();
+        change(builder -> {
+          builder.volume = newName;
+          builder.ledger = ledger.withoutUnfinished();
         }));
   }
 
-  public ArchiveVolume ready(Signed newSigned, ProtectionRecord newRecord) {
-    return change(fields -> {
-      fields.state = State.SYNC_READY;
-      fields.signed = Optional.of(newSigned);
-      fields.record = Optional.of(newRecord);
+  public ArchiveVolume asSyncReady(SignedContent newSigned, VolumeRecord newRecord) {
+    return change(builder -> {
+      builder.state = State.SYNC_READY;
+      builder.signed = Optional.of(newSigned);
+      builder.record = Optional.of(newRecord);
     });
   }
 
@@ -204,11 +213,11 @@ public record ArchiveVolume(
    * Adopts this record if it is newer than the current one (rule M3). If the size has changed,
    * images up to the new size are accepted. Existing points keep their size (rule L9).
    */
-  public ArchiveVolume under(Signed newSigned, ProtectionRecord newRecord) {
+  public ArchiveVolume withNewerRecord(SignedContent newSigned, VolumeRecord newRecord) {
     if (record.isEmpty() || record.get().version() >= newRecord.version()) return this;
-    return change(fields -> {
-      fields.signed = Optional.of(newSigned);
-      fields.record = Optional.of(newRecord);
+    return change(builder -> {
+      builder.signed = Optional.of(newSigned);
+      builder.record = Optional.of(newRecord);
     });
   }
 
@@ -216,9 +225,9 @@ public record ArchiveVolume(
    * Whether this size is valid for the volume now. A volume only grows, and its archives learn the
    * new size before its storage server does (rule L9).
    */
-  public boolean mayBe(long sizeBytes) {
+  public boolean isValidSize(long sizeBytes) {
     return sizeBytes >= newestBytes()
-        && sizeBytes <= record.map(ProtectionRecord::sizeBytes).orElse(0L);
+        && sizeBytes <= record.map(VolumeRecord::sizeBytes).orElse(0L);
   }
 
   /** Size of the newest point; 0 if there is none. */
@@ -238,7 +247,7 @@ public record ArchiveVolume(
         List.of(),
         nextGid,
         nextSerial,
-        FollowedSessions.NONE,
+        AcceptedSessions.NONE,
         ledger,
         Optional.empty(),
         PolicyHistory.NONE,
@@ -248,60 +257,60 @@ public record ArchiveVolume(
   }
 
   /** A copy of this metadata, marked as cleared in preparation for the rename. */
-  public ArchiveVolume deletedBy(Deletion cleared) {
-    return change(fields -> fields.deletion = Optional.of(cleared));
+  public ArchiveVolume withDeletion(DeletionMarker cleared) {
+    return change(builder -> builder.deletion = Optional.of(cleared));
   }
 
-  public ArchiveVolume withDeletedPoints(Map<Long, Deletion> deleted) {
-    return change(fields -> fields.deletedPoints = deleted);
+  public ArchiveVolume withDeletedPoints(Map<Long, DeletionMarker> deleted) {
+    return change(builder -> builder.deletedPoints = deleted);
   }
 
   /** Whether the volume was cleared and can be undeleted. */
   public boolean isDeleted() {
-    return deletion.isPresent() && Names.isSetAside(volume) && state != State.CLEAR;
+    return deletion.isPresent() && Names.isQuarantined(volume) && state != State.CLEAR;
   }
 
   /** Replaces the partial image with a new one, or with a new pass over the same image. */
-  public ArchiveVolume begin(PartialImage next) {
-    return change(fields -> {
-      fields.partial = Optional.of(next);
-      fields.nextSerial = Math.max(nextSerial, next.serial() + 1);
+  public ArchiveVolume beginImage(PartialImage next) {
+    return change(builder -> {
+      builder.partial = Optional.of(next);
+      builder.nextSerial = Math.max(nextSerial, next.serial() + 1);
     });
   }
 
-  public ArchiveVolume progress(String operation, long durable, long storedBytes) {
-    PartialImage next = partial.orElseThrow().at(operation, durable, storedBytes);
-    return change(fields -> fields.partial = Optional.of(next));
+  public ArchiveVolume withProgress(String operation, long durable, long storedBytes) {
+    PartialImage next = partial.orElseThrow().withProgress(operation, durable, storedBytes);
+    return change(builder -> builder.partial = Optional.of(next));
   }
 
   /**
    * Turns the partial image into a point, or into the base of later points. From now on, the
    * image's session is the current one.
    */
-  public ArchiveVolume commit(Image image) {
-    return change(fields -> {
-      fields.state = State.ARCHIVED;
-      fields.images = new ArrayList<>(images);
-      fields.images.add(image);
-      fields.partial = Optional.empty();
-      fields.nextGid = Math.max(nextGid, image.point().gid() + 1);
-      if (isLogged()) fields.sessions = sessions.following(image.base().session());
+  public ArchiveVolume commitImage(ImageRecord image) {
+    return change(builder -> {
+      builder.state = State.ARCHIVED;
+      builder.images = new ArrayList<>(images);
+      builder.images.add(image);
+      builder.partial = Optional.empty();
+      builder.nextGid = Math.max(nextGid, image.point().gid() + 1);
+      if (isLogged()) builder.sessions = sessions.withCurrent(image.base().session());
     });
   }
 
   /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
-  public ArchiveVolume insert(Image image) {
-    return with(Stream.concat(images.stream(), Stream.of(image)).toList())
-        .change(fields -> fields.partial = Optional.empty());
+  public ArchiveVolume insertImage(ImageRecord image) {
+    return withLedger(Stream.concat(images.stream(), Stream.of(image)).toList())
+        .change(builder -> builder.partial = Optional.empty());
   }
 
   /** Makes sure that no later point gets a gid below this one. */
-  public ArchiveVolume issuingFrom(long gid) {
-    return change(fields -> fields.nextGid = Math.max(nextGid, gid));
+  public ArchiveVolume withMinNextGid(long gid) {
+    return change(builder -> builder.nextGid = Math.max(nextGid, gid));
   }
 
   /** Whether an image of this session is being received. */
-  public boolean isComing(Session session) {
+  public boolean isReceiving(LogSession session) {
     return partial
         .flatMap(PartialImage::origin)
         .filter(origin -> origin.session().uuid().equals(session.uuid()))
@@ -309,11 +318,11 @@ public record ArchiveVolume(
   }
 
   /** Starts accepting this session's diffs (rule M2). Plain volumes always accept diffs. */
-  public ArchiveVolume expecting(Session session) {
+  public ArchiveVolume withPendingSession(LogSession session) {
     long gid = session.firstGid().orElse(-1L) + 1;
-    return change(fields -> {
-      if (isLogged()) fields.sessions = sessions.expecting(session);
-      fields.nextGid = Math.max(nextGid, gid);
+    return change(builder -> {
+      if (isLogged()) builder.sessions = sessions.withPending(session);
+      builder.nextGid = Math.max(nextGid, gid);
     });
   }
 
@@ -321,7 +330,7 @@ public record ArchiveVolume(
    * Whether a group member may use this session number and gid. Neither ever decreases, so a huge
    * value would exhaust the number range and block all later sessions (rule U9).
    */
-  public boolean mayReach(int session, long gid) {
+  public boolean isPlausible(int session, long gid) {
     return session - (long) sessions.nextNumber() <= SESSIONS_AHEAD_MAX
         && gid - nextGid <= GIDS_AHEAD_MAX;
   }
@@ -336,38 +345,38 @@ public record ArchiveVolume(
    *
    * @param behindDiffs a gid greater than all gids of stored diffs
    */
-  public long plainGid(long epoch, long behindDiffs) {
+  public long nextPlainGid(long epoch, long behindDiffs) {
     long next = Math.max(nextGid, behindDiffs);
-    return record.orElseThrow().copies().size() == 1 ? next : Math.max(next, epoch);
+    return record.orElseThrow().allArchives().size() == 1 ? next : Math.max(next, epoch);
   }
 
   /** Sets the volume's own retention policy. */
-  public ArchiveVolume keeping(Optional<RetentionPolicy> policy, Instant now) {
-    return change(fields -> {
-      fields.retention = policy;
-      fields.policies = policies.set(retention, policy, now);
+  public ArchiveVolume withPolicy(Optional<RetentionPolicy> policy, Instant now) {
+    return change(builder -> {
+      builder.retention = policy;
+      builder.policies = policies.withOwnPolicy(retention, policy, now);
     });
   }
 
-  public Reply.RetentionFacts retentionFacts(Instant now) {
-    return policies.facts(retention, now);
+  public Reply.RetentionInfo retentionInfo(Instant now) {
+    return policies.info(retention, now);
   }
 
   /** Records that a run uses this shared policy, unless the volume has a policy of its own. */
-  public ArchiveVolume sharing(RetentionPolicy policy, Instant now) {
+  public ArchiveVolume withSharedPolicy(RetentionPolicy policy, Instant now) {
     if (retention.isPresent()) return this;
-    return change(fields -> fields.policies = policies.sharing(policy, now));
+    return change(builder -> builder.policies = policies.withSharedPolicy(policy, now));
   }
 
   /** A copy of this metadata with different images, sorted by gid. */
-  public ArchiveVolume with(List<Image> newImages) {
-    List<Image> next =
+  public ArchiveVolume withLedger(List<ImageRecord> newImages) {
+    List<ImageRecord> next =
         newImages.stream().sorted(Comparator.comparingLong(image -> image.point().gid())).toList();
-    return change(fields -> fields.images = next);
+    return change(builder -> builder.images = next);
   }
 
   /** Adds a hold. If the operation already has a hold, the one that lasts longer is kept. */
-  public ArchiveVolume hold(Hold hold) {
+  public ArchiveVolume withHold(Hold hold) {
     List<Hold> next = new ArrayList<>(holds);
     Predicate<Hold> same =
         h -> h.operation().equals(hold.operation()) && h.isLock() == hold.isLock();
@@ -375,7 +384,7 @@ public record ArchiveVolume(
     if (longer) return this;
     next.removeIf(same);
     next.add(hold);
-    return change(fields -> fields.holds = next);
+    return change(builder -> builder.holds = next);
   }
 
   public boolean isHeldBy(String operation) {
@@ -383,45 +392,45 @@ public record ArchiveVolume(
   }
 
   /** Releases the operation's hold. Locks are never released this way (rule T1). */
-  public ArchiveVolume release(String operation) {
+  public ArchiveVolume withoutHold(String operation) {
     List<Hold> next =
         holds.stream()
             .filter(hold -> hold.isLock() || !hold.operation().equals(operation))
             .toList();
-    return change(fields -> fields.holds = next);
+    return change(builder -> builder.holds = next);
   }
 
   public ArchiveVolume withoutHolds(Predicate<Hold> over) {
     List<Hold> next = holds.stream().filter(over.negate()).toList();
-    return next.equals(holds) ? this : change(fields -> fields.holds = next);
+    return next.equals(holds) ? this : change(builder -> builder.holds = next);
   }
 
-  private ArchiveVolume change(Consumer<Fields> change) {
-    Fields fields = new Fields(this);
-    change.accept(fields);
-    return fields.made();
+  private ArchiveVolume change(Consumer<Builder> change) {
+    Builder builder = new Builder(this);
+    change.accept(builder);
+    return builder.build();
   }
 
   /** A mutable copy of the fields, for building a new version. */
-  private static final class Fields {
+  private static final class Builder {
     private String volume;
     private State state;
-    private Optional<Signed> signed;
-    private Optional<ProtectionRecord> record;
-    private List<Image> images;
+    private Optional<SignedContent> signed;
+    private Optional<VolumeRecord> record;
+    private List<ImageRecord> images;
     private Optional<PartialImage> partial;
     private List<Hold> holds;
     private long nextGid;
     private long nextSerial;
-    private FollowedSessions sessions;
-    private Ledger ledger;
+    private AcceptedSessions sessions;
+    private OperationLedger ledger;
     private Optional<RetentionPolicy> retention;
     private PolicyHistory policies;
     private CheckResults checks;
-    private Optional<Deletion> deletion;
-    private Map<Long, Deletion> deletedPoints;
+    private Optional<DeletionMarker> deletion;
+    private Map<Long, DeletionMarker> deletedPoints;
 
-    private Fields(ArchiveVolume from) {
+    private Builder(ArchiveVolume from) {
       volume = from.volume;
       state = from.state;
       signed = from.signed;
@@ -440,7 +449,7 @@ public record ArchiveVolume(
       deletedPoints = from.deletedPoints;
     }
 
-    private ArchiveVolume made() {
+    private ArchiveVolume build() {
       return new ArchiveVolume(
           volume,
           state,

@@ -7,8 +7,8 @@ public final class CorruptImageException extends DamagedDataException {
   private static final long serialVersionUID = 1L;
   private final long offset;
 
-  public CorruptImageException(long offset, String how) {
-    super("the image is damaged at offset %d: %s".formatted(offset, how));
+  public CorruptImageException(long offset, String detail) {
+    super("the image is damaged at offset %d: %s".formatted(offset, detail));
     this.offset = offset;
   }
 

@@ -3,38 +3,38 @@ package io.backstay.archive.images;
 import java.util.BitSet;
 
 /**
- * The holes in one section of a {@link Sidecar}. If a slot is invalid, its holes are unknown, so
- * its ranges count as damaged unless they have entries. Not thread-safe.
+ * The holes in one section of a {@link ImageSidecar}. If a slot is invalid, its holes are unknown,
+ * so its ranges count as damaged unless they have entries. Not thread-safe.
  */
 final class HoleMap {
   private static final int RANGES_IN_SLOT = 512;
-  private static final int BITS_AT = 8;
+  private static final int BITS_OFFSET = 8;
 
   /** Number of ranges in a section, which covers 16 GiB of the image. */
-  static final int RANGES = RANGES_IN_SLOT * Slots.IN_PAGE;
+  static final int RANGES = RANGES_IN_SLOT * SidecarSlots.SLOTS_PER_PAGE;
 
   /** Higher than any entry number, so that a map slot cannot be mistaken for an entry. */
   private static final long FIRST_SLOT = 1L << 62;
 
   private final long first;
-  private final Slots slots;
+  private final SidecarSlots slots;
   private final BitSet holes = new BitSet();
   private final BitSet changedSlots = new BitSet();
 
-  HoleMap(Slots slots) {
+  HoleMap(SidecarSlots slots) {
     this.first = (slots.first() - FIRST_SLOT) * RANGES_IN_SLOT;
     this.slots = slots;
     byte[] bits = new byte[RANGES / Byte.SIZE];
     int slotBytes = RANGES_IN_SLOT / Byte.SIZE;
-    for (int i = 0; i < Slots.IN_PAGE; i++)
+    for (int i = 0; i < SidecarSlots.SLOTS_PER_PAGE; i++)
       if (slots.isValid(slots.first() + i))
-        slots.slot(slots.first() + i).get(BITS_AT, bits, i * slotBytes, slotBytes);
+        slots.slot(slots.first() + i).get(BITS_OFFSET, bits, i * slotBytes, slotBytes);
     holes.or(BitSet.valueOf(bits));
   }
 
   /** The first slot number of the map that covers this range. */
   static long firstSlot(long range) {
-    return FIRST_SLOT + range / RANGES * Slots.IN_PAGE;
+    return FIRST_SLOT + range / RANGES * SidecarSlots.SLOTS_PER_PAGE;
   }
 
   long first() {
@@ -81,11 +81,11 @@ final class HoleMap {
 
   /** The content of the page, ready to be written. */
   byte[] content() {
-    Slots page = new Slots(slots.first(), slots.content().clone());
+    SidecarSlots page = new SidecarSlots(slots.first(), slots.content().clone());
     for (int i : changedSlots.stream().toArray()) {
       long number = page.first() + i;
       BitSet bits = holes.get(i * RANGES_IN_SLOT, (i + 1) * RANGES_IN_SLOT);
-      page.cleared(number).put(BITS_AT, bits.toByteArray());
+      page.clearSlot(number).put(BITS_OFFSET, bits.toByteArray());
       page.seal(number);
     }
     return page.content();

@@ -19,38 +19,39 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The files of an image in its volume's directory: the sparse {@code image-SERIAL.raw}, which is
- * readable without Backstay, and the {@link Sidecar}, which consists of {@code image-SERIAL.sums}
- * and a copy (rule X9). A complete image also has an {@link ImageNote}.
+ * readable without Backstay, and the {@link ImageSidecar}, which consists of {@code
+ * image-SERIAL.sums} and a copy (rule X9). A complete image also has an {@link ImageNoteFile}.
  */
-public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) implements Closeable {
+public record ImageFiles(BlockDevice image, ImageSidecar sidecar, long sizeBytes)
+    implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(ImageFiles.class);
   private static final String TEMPORARY = ".tmp";
   private static final int COPIED_BYTES = 64 << 10;
   private static final Pattern NAME = Pattern.compile("image-(\\d{6,18})\\.");
 
-  public static String raw(long serial) {
+  public static String rawFileName(long serial) {
     return "image-%06d.raw".formatted(serial);
   }
 
-  private static String sums(long serial) {
+  private static String sumsFileName(long serial) {
     return "image-%06d.sums".formatted(serial);
   }
 
   private static String copy(long serial) {
-    return sums(serial) + "-copy";
+    return sumsFileName(serial) + "-copy";
   }
 
   /** Creates both files, empty. Their names are durable when this returns. */
   public static ImageFiles create(Directory directory, long serial, long sizeBytes)
       throws IOException {
-    BlockDevice image = directory.createDevice(raw(serial), sizeBytes);
+    BlockDevice image = directory.createDevice(rawFileName(serial), sizeBytes);
     try {
-      long sumsBytes = Sidecar.sizeBytes(sizeBytes);
-      Sidecar sidecar =
-          Sidecar.format(
-              new Sidecar.Files(
-                  directory.relief().createDevice(sums(serial), sumsBytes),
-                  directory.relief().createDevice(copy(serial), sumsBytes)),
+      long sumsBytes = ImageSidecar.sizeBytes(sizeBytes);
+      ImageSidecar sidecar =
+          ImageSidecar.format(
+              new ImageSidecar.FilePair(
+                  directory.withReserveAccess().createDevice(sumsFileName(serial), sumsBytes),
+                  directory.withReserveAccess().createDevice(copy(serial), sumsBytes)),
               sizeBytes);
       image.flush();
       sidecar.flush();
@@ -73,19 +74,21 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
    */
   public static ImageFiles open(Directory directory, long serial, long sizeBytes, long grownBytes)
       throws IOException {
-    BlockDevice image = open(directory, raw(serial));
+    BlockDevice image = open(directory, rawFileName(serial));
     try {
       if (image.sizeBytes() < sizeBytes || image.sizeBytes() > grownBytes) {
         throw new CorruptImageException(
             0,
             "%s in %s has %d bytes, but its restore point specifies %d"
-                .formatted(raw(serial), directory.description(), image.sizeBytes(), sizeBytes));
+                .formatted(
+                    rawFileName(serial), directory.description(), image.sizeBytes(), sizeBytes));
       }
       restoreSums(directory, serial, sizeBytes, grownBytes);
-      Sidecar.Files sums =
-          new Sidecar.Files(
-              open(directory.relief(), sums(serial)), open(directory.relief(), copy(serial)));
-      return new ImageFiles(image, Sidecar.open(sums, sizeBytes, grownBytes), sizeBytes);
+      ImageSidecar.FilePair sums =
+          new ImageSidecar.FilePair(
+              open(directory.withReserveAccess(), sumsFileName(serial)),
+              open(directory.withReserveAccess(), copy(serial)));
+      return new ImageFiles(image, ImageSidecar.open(sums, sizeBytes, grownBytes), sizeBytes);
     } catch (IOException | RuntimeException e) {
       image.close();
       throw e;
@@ -95,17 +98,17 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
   /** If one checksum file is missing, truncated or has no header, restores it from the other. */
   private static void restoreSums(Directory directory, long serial, long sizeBytes, long grownBytes)
       throws IOException {
-    Optional<IOException> first = damage(directory, sums(serial), sizeBytes, grownBytes);
+    Optional<IOException> first = damage(directory, sumsFileName(serial), sizeBytes, grownBytes);
     Optional<IOException> copy = damage(directory, copy(serial), sizeBytes, grownBytes);
     if (first.isPresent() && copy.isPresent()) throw first.get();
-    if (first.isPresent()) copy(directory, copy(serial), sums(serial));
-    if (copy.isPresent()) copy(directory, sums(serial), copy(serial));
+    if (first.isPresent()) copy(directory, copy(serial), sumsFileName(serial));
+    if (copy.isPresent()) copy(directory, sumsFileName(serial), copy(serial));
   }
 
   private static Optional<IOException> damage(
       Directory directory, String name, long sizeBytes, long grownBytes) {
     try (BlockDevice device = open(directory, name)) {
-      Sidecar.requireWhole(device, sizeBytes, grownBytes);
+      ImageSidecar.requireValidHeader(device, sizeBytes, grownBytes);
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(e);
@@ -115,10 +118,10 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
   private static void copy(Directory directory, String from, String to) throws IOException {
     LOG.warn("{} in {} is damaged and will be replaced by {}", to, directory.description(), from);
     String temporary = to + TEMPORARY;
-    ByteBuffer buffer = BufferPool.aligned(COPIED_BYTES);
+    ByteBuffer buffer = BufferPool.allocateAligned(COPIED_BYTES);
     try (BlockDevice source = directory.openDevice(from);
         BlockDevice target = directory.createDevice(temporary, source.sizeBytes())) {
-      for (long at = 0; (at = source.nextData(at)) < source.sizeBytes(); ) {
+      for (long at = 0; (at = source.nextDataOffset(at)) < source.sizeBytes(); ) {
         int length = (int) Math.min(buffer.capacity(), source.sizeBytes() - at);
         source.read(at, buffer.clear().limit(length));
         target.write(at, withoutEmptyPages(buffer.flip()));
@@ -134,32 +137,32 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
   private static ByteBuffer withoutEmptyPages(ByteBuffer bytes) {
     int used = bytes.limit();
     while (used > 0 && bytes.get(used - 1) == 0) used--;
-    int pages = Math.ceilDiv(used, Slots.PAGE_BYTES);
-    return bytes.limit(Math.min(bytes.limit(), pages * Slots.PAGE_BYTES));
+    int pages = Math.ceilDiv(used, SidecarSlots.PAGE_BYTES);
+    return bytes.limit(Math.min(bytes.limit(), pages * SidecarSlots.PAGE_BYTES));
   }
 
   /**
    * @throws CorruptImageException if a file of the image is missing or truncated
    */
-  public static void require(Directory directory, Image image) throws IOException {
+  public static void requireComplete(Directory directory, ImageRecord image) throws IOException {
     long sizeBytes = image.point().sizeBytes();
-    long grown = image.applying().map(Applying::sizeBytes).orElse(sizeBytes);
+    long grown = image.applying().map(ApplyProgress::sizeBytes).orElse(sizeBytes);
     open(directory, image.serial(), sizeBytes, grown).close();
   }
 
   /**
    * Creates the missing files. The image is treated as lost, even after a crash, until all its
-   * checksums exist and {@link Sidecar#endHealing} is called.
+   * checksums exist and {@link ImageSidecar#endHealing} is called.
    */
   public static ImageFiles openToHeal(Directory directory, long serial, long sizeBytes)
       throws IOException {
-    Sidecar.Files sums =
-        new Sidecar.Files(
-            openOrMake(directory, sums(serial), Sidecar.HEADER_BYTES),
-            openOrMake(directory, copy(serial), Sidecar.HEADER_BYTES));
-    Sidecar sidecar = Sidecar.beginHealing(sums, sizeBytes);
+    ImageSidecar.FilePair sums =
+        new ImageSidecar.FilePair(
+            openOrCreate(directory, sumsFileName(serial), ImageSidecar.HEADER_BYTES),
+            openOrCreate(directory, copy(serial), ImageSidecar.HEADER_BYTES));
+    ImageSidecar sidecar = ImageSidecar.beginHealing(sums, sizeBytes);
     try {
-      BlockDevice image = openOrMake(directory, raw(serial), sizeBytes);
+      BlockDevice image = openOrCreate(directory, rawFileName(serial), sizeBytes);
       directory.sync();
       return new ImageFiles(image, sidecar, sizeBytes);
     } catch (IOException | RuntimeException e) {
@@ -168,9 +171,9 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
     }
   }
 
-  private static BlockDevice openOrMake(Directory directory, String name, long sizeBytes)
+  private static BlockDevice openOrCreate(Directory directory, String name, long sizeBytes)
       throws IOException {
-    if (!directory.has(name)) return directory.createDevice(name, sizeBytes);
+    if (!directory.exists(name)) return directory.createDevice(name, sizeBytes);
     BlockDevice device = directory.openDevice(name);
     if (device.sizeBytes() < sizeBytes) device.extend(sizeBytes);
     return device;
@@ -185,16 +188,17 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
   }
 
   private static List<String> names(long serial) {
-    return List.of(raw(serial), sums(serial), copy(serial), ImageNote.name(serial));
+    return List.of(
+        rawFileName(serial), sumsFileName(serial), copy(serial), ImageNoteFile.name(serial));
   }
 
   /**
    * Quarantines the files by renaming them, so that they are no longer treated as an image. An
    * operator may examine or delete them.
    */
-  public static void setAside(Directory directory, long serial) throws IOException {
+  public static void quarantine(Directory directory, long serial) throws IOException {
     for (String name : names(serial)) {
-      if (!directory.has(name)) continue;
+      if (!directory.exists(name)) continue;
       directory.rename(name, "lost-" + name);
       LOG.warn(
           "{} in {} was quarantined because it is not part of a complete image",
@@ -221,7 +225,7 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
    * started after the metadata was read, because a backup creates its files before recording them
    * in the metadata.
    */
-  public static List<String> deleteUnnamed(Directory directory, ArchiveVolume volume)
+  public static List<String> deleteOrphans(Directory directory, ArchiveVolume volume)
       throws IOException {
     Set<Long> named = new HashSet<>();
     volume.images().forEach(image -> named.add(image.serial()));

@@ -44,7 +44,7 @@ public record PartialImage(
         0L);
   }
 
-  PartialImage at(String newOperation, long newDurable, long newStoredBytes) {
+  PartialImage withProgress(String newOperation, long newDurable, long newStoredBytes) {
     return new PartialImage(
         serial,
         newOperation,
@@ -61,7 +61,7 @@ public record PartialImage(
    * Starts a new pass because the log of the previous pass was discarded. The existing data must be
    * compared again.
    */
-  public PartialImage again(Message.OpenImage open, Instant now) {
+  public PartialImage nextPass(Message.OpenImage open, Instant now) {
     return new PartialImage(
         serial,
         open.operation(),

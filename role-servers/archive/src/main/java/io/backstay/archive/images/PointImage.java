@@ -10,7 +10,7 @@ import java.util.Optional;
 /** The image of a point, open for reading. */
 public interface PointImage extends RangeSource, Closeable {
   /** Default search distance: covers four sidecar maps, or 8 MiB of a version 1 sidecar. */
-  long LOOK_BYTES = 64L << 30;
+  long SCAN_BYTES = 64L << 30;
 
   /**
    * Searches only a limited distance, so that the caller can report progress and be stopped. The
@@ -18,7 +18,7 @@ public interface PointImage extends RangeSource, Closeable {
    */
   @Override
   default long nextData(long offset) throws IOException {
-    return nextData(offset, Math.min(sizeBytes(), offset + LOOK_BYTES));
+    return nextData(offset, Math.min(sizeBytes(), offset + SCAN_BYTES));
   }
 
   /**
@@ -44,7 +44,7 @@ public interface PointImage extends RangeSource, Closeable {
    *
    * @param offset a multiple of 1 MiB
    */
-  default Optional<Sidecar.Entry> stored(long offset) throws IOException {
+  default Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
     return Optional.empty();
   }
 }

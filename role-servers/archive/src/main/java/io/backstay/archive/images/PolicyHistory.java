@@ -29,11 +29,11 @@ public record PolicyHistory(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lastSet,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> automaticFrom,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> shared,
-    List<Replaced> replaced) {
+    List<ReplacedPolicy> replaced) {
   public static final PolicyHistory NONE =
       new PolicyHistory(Optional.empty(), Optional.empty(), Optional.empty(), List.of());
 
-  private static final Duration WAIT = Duration.ofDays(7);
+  private static final Duration GRACE_PERIOD = Duration.ofDays(7);
 
   /**
    * Just under a day, so that the schedule's first run still includes policies set up to an hour
@@ -47,27 +47,29 @@ public record PolicyHistory(
    * @param policy empty if the policy kept all points
    * @param until the policy's points are kept until this time
    */
-  public record Replaced(Optional<RetentionPolicy> policy, Instant until) {}
+  public record ReplacedPolicy(Optional<RetentionPolicy> policy, Instant until) {}
 
   public PolicyHistory {
     replaced = List.copyOf(replaced);
   }
 
   /** The replaced policies that still keep their points, newest first. */
-  public List<Replaced> waiting(Instant now) {
+  public List<ReplacedPolicy> inGracePeriod(Instant now) {
     return replaced.stream().filter(one -> now.isBefore(one.until)).toList();
   }
 
   /**
    * @param own the copy's own current policy
    */
-  public Reply.RetentionFacts facts(Optional<RetentionPolicy> own, Instant now) {
-    return new Reply.RetentionFacts(
-        own, automaticFrom, waiting(now).stream().map(Replaced::until).max(Instant::compareTo));
+  public Reply.RetentionInfo info(Optional<RetentionPolicy> own, Instant now) {
+    return new Reply.RetentionInfo(
+        own,
+        automaticFrom,
+        inGracePeriod(now).stream().map(ReplacedPolicy::until).max(Instant::compareTo));
   }
 
   /** Returns the history after a change of the volume's own policy. Empty means no policy. */
-  public PolicyHistory set(
+  public PolicyHistory withOwnPolicy(
       Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
     Optional<RetentionPolicy> before = from.or(() -> shared);
     boolean isFirst = before.isEmpty() && lastSet.isEmpty();
@@ -83,7 +85,7 @@ public record PolicyHistory(
    * Returns the history after a run supplies this shared policy. If two shared policies cover the
    * volume, they replace each other daily, so the points of both are kept.
    */
-  public PolicyHistory sharing(RetentionPolicy policy, Instant now) {
+  public PolicyHistory withSharedPolicy(RetentionPolicy policy, Instant now) {
     if (shared.equals(Optional.of(policy))) return this;
     return new PolicyHistory(
         lastSet,
@@ -97,13 +99,13 @@ public record PolicyHistory(
    * two oldest entries are therefore combined into a "keep all" entry with the later of their
    * expiry times.
    */
-  private List<Replaced> replacing(Optional<RetentionPolicy> policy, Instant now) {
-    List<Replaced> next = new ArrayList<>(replaced);
-    next.removeIf(one -> one.policy.equals(policy) && !one.until.isAfter(now.plus(WAIT)));
-    next.addFirst(new Replaced(policy, now.plus(WAIT)));
+  private List<ReplacedPolicy> replacing(Optional<RetentionPolicy> policy, Instant now) {
+    List<ReplacedPolicy> next = new ArrayList<>(replaced);
+    next.removeIf(one -> one.policy.equals(policy) && !one.until.isAfter(now.plus(GRACE_PERIOD)));
+    next.addFirst(new ReplacedPolicy(policy, now.plus(GRACE_PERIOD)));
     if (next.size() > REPLACED_MAX) {
       Instant until = Collections.max(List.of(next.removeLast().until, next.removeLast().until));
-      next.add(new Replaced(Optional.empty(), until));
+      next.add(new ReplacedPolicy(Optional.empty(), until));
     }
     return next;
   }

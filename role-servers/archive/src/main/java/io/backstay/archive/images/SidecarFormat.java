@@ -2,7 +2,7 @@ package io.backstay.archive.images;
 
 import io.backstay.wire.Message.ImageChunk;
 
-/** Where a {@link Sidecar} keeps its maps and entries. */
+/** Where a {@link ImageSidecar} keeps its maps and entries. */
 final class SidecarFormat {
   static final long MAGIC = 0x32_53_4d_55_53_53_4b_42L;
 
@@ -14,15 +14,17 @@ final class SidecarFormat {
 
   static long entryPosition(long range) {
     long maps = range / HoleMap.RANGES + 1;
-    return Sidecar.HEADER_BYTES + maps * Slots.PAGE_BYTES + range * Slots.SLOT_BYTES;
+    return ImageSidecar.HEADER_BYTES
+        + maps * SidecarSlots.PAGE_BYTES
+        + range * SidecarSlots.SLOT_BYTES;
   }
 
   static long mapPosition(long range) {
-    return entryPosition(range - range % HoleMap.RANGES) - Slots.PAGE_BYTES;
+    return entryPosition(range - range % HoleMap.RANGES) - SidecarSlots.PAGE_BYTES;
   }
 
   static long fileBytes(long imageBytes) {
-    long end = entryPosition(ranges(imageBytes) - 1) + Slots.SLOT_BYTES;
-    return Math.ceilDiv(end, Slots.PAGE_BYTES) * Slots.PAGE_BYTES;
+    long end = entryPosition(ranges(imageBytes) - 1) + SidecarSlots.SLOT_BYTES;
+    return Math.ceilDiv(end, SidecarSlots.PAGE_BYTES) * SidecarSlots.PAGE_BYTES;
   }
 }

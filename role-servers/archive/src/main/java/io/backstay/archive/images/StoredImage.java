@@ -1,7 +1,7 @@
 package io.backstay.archive.images;
 
 import io.backstay.seam.BufferPool;
-import io.backstay.transfer.Range;
+import io.backstay.transfer.ImageRange;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -17,12 +17,12 @@ public final class StoredImage implements PointImage {
 
   private final ImageFiles files;
   private final long sizeBytes;
-  private final SidecarReading entries;
+  private final SidecarReader entries;
 
   public StoredImage(ImageFiles files) {
     this.files = files;
     this.sizeBytes = files.sizeBytes();
-    this.entries = new SidecarReading(files.sidecar(), SidecarFormat.ranges(sizeBytes));
+    this.entries = new SidecarReader(files.sidecar(), SidecarFormat.ranges(sizeBytes));
   }
 
   @Override
@@ -38,30 +38,30 @@ public final class StoredImage implements PointImage {
   }
 
   @Override
-  public Range read(long offset, BufferPool.Lease lease) throws IOException {
+  public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
     boolean kept = false;
     try {
       int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes() - offset);
-      Sidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
-      if (entry.dataBlocks() == 0) return new Range.Zeroes(offset, length);
+      ImageSidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
+      if (entry.dataBlocks() == 0) return new ImageRange.Zeroes(offset, length);
       ImageChunk chunk = new ImageChunk(offset, length, entry.dataBlocks(), entry.sourceHash());
       ByteBuffer bytes = lease.buffer().clear().limit(chunk.payloadBytes());
       readBlocks(chunk, bytes);
-      Payload payload = Payload.received(bytes.flip(), entry.checksums(), lease::close);
+      Payload payload = Payload.wrap(bytes.flip(), entry.checksums(), lease::close);
       int damaged = payload.firstDamagedBlock();
       if (damaged >= 0)
         throw new CorruptImageException(
             position(chunk, damaged), "checksum mismatch in a 64 KiB block of " + files.image());
       kept = true;
-      return new Range.Chunk(chunk, payload);
+      return new ImageRange.Chunk(chunk, payload);
     } finally {
       if (!kept) lease.close();
     }
   }
 
   @Override
-  public Optional<Sidecar.Entry> stored(long offset) throws IOException {
-    Sidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
+  public Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
+    ImageSidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
     return entry.dataBlocks() == 0 ? Optional.empty() : Optional.of(entry);
   }
 
@@ -79,9 +79,9 @@ public final class StoredImage implements PointImage {
    */
   public void readInto(long offset, ByteBuffer into, int wanted, int unsure) throws IOException {
     int within = Math.clamp(sizeBytes - offset, 0, into.remaining());
-    int blocks = wanted & (1 << Payload.blocks(within)) - 1;
+    int blocks = wanted & (1 << Payload.blockCount(within)) - 1;
     if (blocks != 0) {
-      Sidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
+      ImageSidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
       int first = (int) (offset % ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK);
       int data = blocks & entry.dataBlocks() >>> first;
       zeroBlocks(into, within, blocks & ~data);
@@ -93,7 +93,7 @@ public final class StoredImage implements PointImage {
         int at = from * Payload.CHECKSUM_BLOCK;
         ByteBuffer bytes = into.slice(into.position() + at, into.remaining() - at);
         read(offset + at, Math.min(end * Payload.CHECKSUM_BLOCK, within) - at, bytes);
-        wrong |= differing(entry, first + from, bytes) << from & ~unsure;
+        wrong |= mismatchMask(entry, first + from, bytes) << from & ~unsure;
       }
       if (wrong != 0)
         throw new CorruptImageException(
@@ -133,7 +133,7 @@ public final class StoredImage implements PointImage {
    * Verifies adjacent data blocks in a range. Bit i of the result is set if the i-th block does not
    * match its checksum.
    */
-  private static int differing(Sidecar.Entry entry, int firstBlock, ByteBuffer bytes) {
+  private static int mismatchMask(ImageSidecar.Entry entry, int firstBlock, ByteBuffer bytes) {
     int before = Integer.bitCount(entry.dataBlocks() & (1 << firstBlock) - 1);
     int[] found = Payload.checksumsOf(bytes);
     int differing = 0;
@@ -148,7 +148,7 @@ public final class StoredImage implements PointImage {
   }
 
   private void readBlocks(ImageChunk chunk, ByteBuffer into) throws IOException {
-    int blocks = Payload.blocks(chunk.lengthBytes());
+    int blocks = Payload.blockCount(chunk.lengthBytes());
     int limit = into.limit();
     for (int i = 0; i < blocks; i++) {
       if ((chunk.dataBlocks() >>> i & 1) == 0) continue;
@@ -170,7 +170,7 @@ public final class StoredImage implements PointImage {
     }
   }
 
-  private Sidecar.Entry entry(long range) throws IOException {
+  private ImageSidecar.Entry entry(long range) throws IOException {
     try {
       return entries.get(range);
     } catch (SidecarDamagedException e) {

@@ -4,7 +4,7 @@ import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.HashBackupDraft;
 import io.backstay.pool.NoRedundancyException;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.transfer.RangeHash;
 import io.backstay.transfer.RangeSink;
@@ -22,10 +22,10 @@ final class HashBackupSink implements RangeSink {
 
   private final PointImage point;
   private final HashBackupDraft diff;
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Condition moved = lock.newCondition();
 
-  private volatile boolean mistaken;
+  private volatile boolean mismatched;
 
   /** Buffer for one range. It is filled from the point, then updated with the volume's data. */
   private final ByteBuffer old;
@@ -47,7 +47,7 @@ final class HashBackupSink implements RangeSink {
   HashBackupSink(PointImage point, HashBackupDraft diff, ByteBuffer memory) {
     this.point = point;
     this.diff = diff;
-    this.position = diff.begun().upTo();
+    this.position = diff.initialProgress().upTo();
     this.old = memory.clear();
   }
 
@@ -56,12 +56,13 @@ final class HashBackupSink implements RangeSink {
   }
 
   /** Ranges arrive in any order, but a diff is written in address order. */
-  private void inOrder(long offset, long lengthBytes, long newBytes, Step step) throws IOException {
+  private void runInOrder(long offset, long lengthBytes, long newBytes, Step step)
+      throws IOException {
     lock.lock();
     try {
       while (position != offset && !failed && !full) moved.awaitUninterruptibly();
-      if (!failed) requireRoom(newBytes);
-      alone(step);
+      if (!failed) requireSpace(newBytes);
+      runStep(step);
       position = offset + lengthBytes;
     } finally {
       moved.signalAll();
@@ -69,10 +70,10 @@ final class HashBackupSink implements RangeSink {
     }
   }
 
-  private void requireRoom(long bytes) throws IOException {
+  private void requireSpace(long bytes) throws IOException {
     if (full) throw failure;
     try {
-      if (bytes > 0) diff.requireRoom(bytes);
+      if (bytes > 0) diff.requireSpace(bytes);
     } catch (NoSpaceException | NoRedundancyException e) {
       full = true;
       failure = e;
@@ -84,7 +85,7 @@ final class HashBackupSink implements RangeSink {
    * Executes a step. If the step fails partway, nothing more can be appended. The caller must hold
    * the lock.
    */
-  private void alone(Step step) throws IOException {
+  private void runStep(Step step) throws IOException {
     if (failed) throw failure;
     failed = true;
     try {
@@ -98,7 +99,7 @@ final class HashBackupSink implements RangeSink {
 
   @Override
   public void write(ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException {
-    inOrder(
+    runInOrder(
         chunk.offset(),
         chunk.lengthBytes(),
         chunk.payloadBytes(),
@@ -106,26 +107,26 @@ final class HashBackupSink implements RangeSink {
   }
 
   @Override
-  public boolean knowsBlocks() {
+  public boolean hasUnchangedBlocks() {
     return true;
   }
 
   private void compare(ImageChunk chunk, ByteBuffer data) throws IOException {
-    for (int block = 0; block < Payload.blocks(chunk.lengthBytes()); block++) {
+    for (int block = 0; block < Payload.blockCount(chunk.lengthBytes()); block++) {
       int at = block * Payload.CHECKSUM_BLOCK;
       int bytes = Math.min(Payload.CHECKSUM_BLOCK, chunk.lengthBytes() - at);
       ByteBuffer before = old.slice(at, bytes);
-      boolean isThere = read(chunk.offset() + at, before);
+      boolean exists = read(chunk.offset() + at, before);
       if ((chunk.sameBlocks() >>> block & 1) == 1) continue;
       if ((chunk.dataBlocks() >>> block & 1) == 0) {
-        if (isThere && isZero(before)) continue;
+        if (exists && isZero(before)) continue;
         zeroes(chunk.offset() + at, bytes);
         for (int i = 0; i < bytes; i++) before.put(i, (byte) 0);
         continue;
       }
       ByteBuffer now = data.slice(data.position(), bytes);
-      if (isThere) keepDifferences(chunk.offset() + at, before, now);
-      else keep(chunk.offset() + at, now.slice());
+      if (exists) writeDifferences(chunk.offset() + at, before, now);
+      else keepUnchanged(chunk.offset() + at, now.slice());
       before.put(0, now, 0, bytes);
       data.position(data.position() + bytes);
     }
@@ -135,14 +136,14 @@ final class HashBackupSink implements RangeSink {
   /** Different blocks may have the same checksum, so the hash of the whole range is compared. */
   private void requireWhole(ImageChunk chunk) throws IOException {
     if (RangeHash.of(old.slice(0, chunk.lengthBytes())).equals(chunk.sourceHash())) return;
-    mistaken = true;
+    mismatched = true;
     throw new IOException(
         "the range at offset %d does not match its hash; whole ranges will be compared from now on"
             .formatted(chunk.offset()));
   }
 
-  boolean isMistaken() {
-    return mistaken;
+  boolean hasMismatch() {
+    return mismatched;
   }
 
   /**
@@ -161,7 +162,7 @@ final class HashBackupSink implements RangeSink {
     }
   }
 
-  private void keepDifferences(long offset, ByteBuffer before, ByteBuffer now) throws IOException {
+  private void writeDifferences(long offset, ByteBuffer before, ByteBuffer now) throws IOException {
     int bytes = now.remaining();
     int from = -1;
     for (int at = 0; at < bytes; at += PIECE_BYTES) {
@@ -169,14 +170,14 @@ final class HashBackupSink implements RangeSink {
       boolean same = before.slice(at, length).equals(now.slice(at, length));
       if (!same && from < 0) from = at;
       if (same && from >= 0) {
-        keep(offset + from, now.slice(from, at - from));
+        keepUnchanged(offset + from, now.slice(from, at - from));
         from = -1;
       }
     }
-    if (from >= 0) keep(offset + from, now.slice(from, bytes - from));
+    if (from >= 0) keepUnchanged(offset + from, now.slice(from, bytes - from));
   }
 
-  private void keep(long offset, ByteBuffer bytes) throws IOException {
+  private void keepUnchanged(long offset, ByteBuffer bytes) throws IOException {
     diff.writer()
         .add(
             offset / LogLayout.SECTOR_BYTES,
@@ -203,7 +204,7 @@ final class HashBackupSink implements RangeSink {
   /** Zeroes are added to the diff only where the point has data. */
   @Override
   public void zero(long offset, long lengthBytes) throws IOException {
-    inOrder(
+    runInOrder(
         offset,
         lengthBytes,
         0,
@@ -217,16 +218,16 @@ final class HashBackupSink implements RangeSink {
   }
 
   @Override
-  public void keep(long offset, long lengthBytes) throws IOException {
-    inOrder(offset, lengthBytes, 0, () -> {});
+  public void keepUnchanged(long offset, long lengthBytes) throws IOException {
+    runInOrder(offset, lengthBytes, 0, () -> {});
   }
 
   /** Makes everything compared so far durable, which may be more than {@code upTo}. */
   @Override
   public void makeDurable(long upTo) throws IOException {
-    try (var _ = lock.hold()) {
-      alone(() -> diff.settle(position));
+    try (var _ = lock.acquire()) {
+      runStep(() -> diff.writeBuffered(position));
     }
-    diff.keep();
+    diff.checkpoint();
   }
 }

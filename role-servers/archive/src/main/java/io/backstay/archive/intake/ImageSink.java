@@ -2,7 +2,7 @@ package io.backstay.archive.intake;
 
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.PartialImage;
-import io.backstay.archive.images.SidecarWriting;
+import io.backstay.archive.images.SidecarWriter;
 import io.backstay.seam.Directory;
 import io.backstay.transfer.DeviceSink;
 import io.backstay.transfer.RangeSink;
@@ -19,17 +19,17 @@ import java.util.concurrent.ConcurrentSkipListMap;
  */
 public final class ImageSink implements RangeSink {
   /** Records in the volume's metadata how much of the image is durable. */
-  public interface Progress {
+  public interface ProgressRecorder {
     void record(long upTo, long storedBytes) throws IOException;
   }
 
-  private sealed interface Written {
-    record Chunk(ImageChunk chunk, int[] checksums) implements Written {}
+  private sealed interface WrittenRange {
+    record Chunk(ImageChunk chunk, int[] checksums) implements WrittenRange {}
 
-    record Zeroes(long ranges) implements Written {}
+    record Zeroes(long ranges) implements WrittenRange {}
 
     /** Ranges whose checksums in the sidecar are unchanged. */
-    record Kept(long ranges) implements Written {}
+    record Unchanged(long ranges) implements WrittenRange {}
   }
 
   private final Directory directory;
@@ -40,15 +40,17 @@ public final class ImageSink implements RangeSink {
   private final DeviceSink older;
 
   private final long olderBelow;
-  private final Progress progress;
-  private final ConcurrentSkipListMap<Long, Written> unrecorded = new ConcurrentSkipListMap<>();
+  private final ProgressRecorder progress;
+  private final ConcurrentSkipListMap<Long, WrittenRange> unrecorded =
+      new ConcurrentSkipListMap<>();
   private long storedBytes;
 
-  public ImageSink(Directory directory, ImageFiles files, PartialImage partial, Progress progress) {
+  public ImageSink(
+      Directory directory, ImageFiles files, PartialImage partial, ProgressRecorder progress) {
     this.directory = directory;
     this.files = files;
-    this.image = new DeviceSink(files.image(), DeviceSink.Before.ZEROES);
-    this.older = new DeviceSink(files.image(), DeviceSink.Before.ANYTHING);
+    this.image = new DeviceSink(files.image(), DeviceSink.InitialContent.ZEROES);
+    this.older = new DeviceSink(files.image(), DeviceSink.InitialContent.ANYTHING);
     this.olderBelow = partial.olderBelow();
     this.progress = progress;
     this.storedBytes = partial.storedBytes();
@@ -56,10 +58,11 @@ public final class ImageSink implements RangeSink {
 
   @Override
   public void write(ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException {
-    boolean isThere = chunk.offset() < olderBelow;
-    if (!isThere) directory.requireRoom(chunk.payloadBytes());
-    (isThere ? older : image).write(chunk, data);
-    unrecorded.put(chunk.offset() / ImageChunk.RANGE_BYTES, new Written.Chunk(chunk, checksums));
+    boolean exists = chunk.offset() < olderBelow;
+    if (!exists) directory.requireSpace(chunk.payloadBytes());
+    (exists ? older : image).write(chunk, data);
+    unrecorded.put(
+        chunk.offset() / ImageChunk.RANGE_BYTES, new WrittenRange.Chunk(chunk, checksums));
   }
 
   @Override
@@ -68,32 +71,32 @@ public final class ImageSink implements RangeSink {
     if (old > 0) older.zero(offset, old);
     if (lengthBytes > old) image.zero(offset + old, lengthBytes - old);
     long ranges = (lengthBytes + ImageChunk.RANGE_BYTES - 1) / ImageChunk.RANGE_BYTES;
-    unrecorded.put(offset / ImageChunk.RANGE_BYTES, new Written.Zeroes(ranges));
+    unrecorded.put(offset / ImageChunk.RANGE_BYTES, new WrittenRange.Zeroes(ranges));
   }
 
   @Override
-  public void keep(long offset, long lengthBytes) {
+  public void keepUnchanged(long offset, long lengthBytes) {
     long ranges = (lengthBytes + ImageChunk.RANGE_BYTES - 1) / ImageChunk.RANGE_BYTES;
-    unrecorded.put(offset / ImageChunk.RANGE_BYTES, new Written.Kept(ranges));
+    unrecorded.put(offset / ImageChunk.RANGE_BYTES, new WrittenRange.Unchanged(ranges));
   }
 
   @Override
   public void makeDurable(long upTo) throws IOException {
     files.image().flush();
-    Map<Long, Written> complete = unrecorded.headMap(ranges(upTo));
-    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
-      for (Map.Entry<Long, Written> written : complete.entrySet()) {
+    Map<Long, WrittenRange> complete = unrecorded.headMap(ranges(upTo));
+    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
+      for (Map.Entry<Long, WrittenRange> written : complete.entrySet()) {
         switch (written.getValue()) {
-          case Written.Chunk(ImageChunk chunk, int[] checksums) -> {
+          case WrittenRange.Chunk(ImageChunk chunk, int[] checksums) -> {
             entries.put(written.getKey(), chunk, checksums);
             storedBytes += chunk.payloadBytes();
           }
-          case Written.Kept(long ranges) -> {
+          case WrittenRange.Unchanged(long ranges) -> {
             for (long range = written.getKey(); range < written.getKey() + ranges; range++) {
-              storedBytes += (long) entries.keep(range) * Payload.CHECKSUM_BLOCK;
+              storedBytes += (long) entries.rewrite(range) * Payload.CHECKSUM_BLOCK;
             }
           }
-          case Written.Zeroes(long ranges) ->
+          case WrittenRange.Zeroes(long ranges) ->
               entries.putHoles(written.getKey(), written.getKey() + ranges);
         }
       }

@@ -1,16 +1,16 @@
 package io.backstay.archive.intake;
 
 import io.backstay.archive.images.PointImage;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.server.PathRefusal;
-import io.backstay.server.PathUse;
-import io.backstay.server.PermittedPaths;
-import io.backstay.server.RoleParts;
-import io.backstay.transfer.LiveSource;
-import io.backstay.transfer.Range;
+import io.backstay.server.PathAuthoriser;
+import io.backstay.server.PathClaim;
+import io.backstay.server.PathErrors;
+import io.backstay.server.ServerContext;
+import io.backstay.transfer.ImageRange;
+import io.backstay.transfer.LiveRangeSource;
 import io.backstay.transfer.RangeSink;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
@@ -26,31 +26,31 @@ import java.util.concurrent.ConcurrentSkipListMap;
 final class SeedFile implements PointImage {
   private final String path;
   private final BlockDevice device;
-  private final LiveSource source;
+  private final LiveRangeSource source;
 
   /** A separate pool, because ranges waiting to be written may occupy the whole shared pool. */
   private final BufferPool pool = new BufferPool(1, ImageChunk.RANGE_BYTES);
 
   /** The hashes sent so far, kept until the sender confirms that its ranges match. */
-  private final NavigableMap<Long, Bytes> told = new ConcurrentSkipListMap<>();
+  private final NavigableMap<Long, Bytes> sentHashes = new ConcurrentSkipListMap<>();
 
   private SeedFile(String path, BlockDevice device, long sizeBytes) {
     this.path = path;
     this.device = device;
-    this.source = new LiveSource(device, Math.min(device.sizeBytes(), sizeBytes));
+    this.source = new LiveRangeSource(device, Math.min(device.sizeBytes(), sizeBytes));
   }
 
   /**
    * @param sizeBytes size of the image
-   * @throws RefusedException if the file cannot be read, or no operator has approved it (rule U2)
+   * @throws BackstayException if the file cannot be read, or no operator has approved it (rule U2)
    */
-  static SeedFile open(RoleParts parts, String volume, String path, long sizeBytes)
-      throws RefusedException, IOException, InterruptedException {
-    new PermittedPaths(parts).require(new PathUse(PathUse.Kind.SEED, volume, path));
+  static SeedFile open(ServerContext context, String volume, String path, long sizeBytes)
+      throws BackstayException, IOException, InterruptedException {
+    new PathAuthoriser(context).requirePermitted(new PathClaim(PathClaim.Kind.SEED, volume, path));
     try {
-      return new SeedFile(path, parts.devices().openReadOnly(path), sizeBytes);
+      return new SeedFile(path, context.devices().openReadOnly(path), sizeBytes);
     } catch (IOException e) {
-      throw PathRefusal.unlessPassing(e, "read %s as a seed".formatted(path));
+      throw PathErrors.throwIfPermanent(e, "read %s as a seed".formatted(path));
     }
   }
 
@@ -65,9 +65,9 @@ final class SeedFile implements PointImage {
   }
 
   @Override
-  public Range read(long offset, BufferPool.Lease lease) throws IOException {
-    Range range = source.read(offset, lease);
-    if (range instanceof Range.Chunk data) told.put(offset, data.chunk().sourceHash());
+  public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
+    ImageRange range = source.read(offset, lease);
+    if (range instanceof ImageRange.Chunk data) sentHashes.put(offset, data.chunk().sourceHash());
     return range;
   }
 
@@ -77,22 +77,22 @@ final class SeedFile implements PointImage {
   }
 
   /** Writes received ranges to the image, and copies all other ranges from this file. */
-  RangeSink filling(RangeSink image) {
+  RangeSink fillingSink(RangeSink image) {
     return new RangeSink() {
       @Override
       public void write(ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException {
-        told.remove(chunk.offset());
+        sentHashes.remove(chunk.offset());
         image.write(chunk, checksums, data);
       }
 
       @Override
       public void zero(long offset, long lengthBytes) throws IOException {
-        told.headMap(offset + lengthBytes).clear();
+        sentHashes.headMap(offset + lengthBytes).clear();
         image.zero(offset, lengthBytes);
       }
 
       @Override
-      public void keep(long offset, long lengthBytes) throws IOException {
+      public void keepUnchanged(long offset, long lengthBytes) throws IOException {
         for (long at = offset; at < offset + lengthBytes; at += ImageChunk.RANGE_BYTES)
           copy(at, image);
       }
@@ -105,9 +105,9 @@ final class SeedFile implements PointImage {
   }
 
   private void copy(long offset, RangeSink image) throws IOException {
-    Bytes agreed = told.remove(offset);
+    Bytes agreed = sentHashes.remove(offset);
     try {
-      if (source.read(offset, pool.take()) instanceof Range.Chunk data) {
+      if (source.read(offset, pool.acquire()) instanceof ImageRange.Chunk data) {
         try (var payload = data.payload()) {
           if (data.chunk().sourceHash().equals(agreed)) {
             image.write(data.chunk(), payload.checksums(), payload.bytes());

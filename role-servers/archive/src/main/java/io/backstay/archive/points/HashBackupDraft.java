@@ -1,8 +1,8 @@
 package io.backstay.archive.points;
 
+import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.Diffs;
-import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
@@ -31,31 +31,32 @@ import org.slf4j.LoggerFactory;
 public final class HashBackupDraft implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(HashBackupDraft.class);
 
-  private static final String NOTE = "comparison";
-  private static final String BYTES = "comparison.draft";
+  private static final String PROGRESS_FILE = "comparison";
+  private static final String DATA_FILE = "comparison.draft";
 
-  private static final int GATHERED_BYTES = 256 << 10;
+  private static final int BUFFER_BYTES = 256 << 10;
 
   private final Directory directory;
-  private final PartialHashBackup begun;
+  private final PartialHashBackup initialProgress;
   private final DiffDraft draft;
   private final SortedDiffWriter writer;
-  private PartialHashBackup settled;
+  private PartialHashBackup written;
 
-  private HashBackupDraft(Directory directory, PartialHashBackup begun, Compression compression)
+  private HashBackupDraft(
+      Directory directory, PartialHashBackup initialProgress, Compression compression)
       throws IOException {
     this.directory = directory;
-    this.begun = begun;
-    this.settled = begun;
-    ByteBuffer memory = BufferPool.aligned(GATHERED_BYTES);
-    this.draft = DiffDraft.lasting(directory, BYTES, begun.fileBytes(), memory);
+    this.initialProgress = initialProgress;
+    this.written = initialProgress;
+    ByteBuffer memory = BufferPool.allocateAligned(BUFFER_BYTES);
+    this.draft = DiffDraft.openResumable(directory, DATA_FILE, initialProgress.fileBytes(), memory);
     boolean opened = false;
     try {
       this.writer =
-          begun.fileBytes() == 0
-              ? new SortedDiffWriter(draft, begun.origin().session().uuid(), compression)
+          initialProgress.fileBytes() == 0
+              ? new SortedDiffWriter(draft, initialProgress.origin().session().uuid(), compression)
               : SortedDiffWriter.resume(draft, draft.open(), compression);
-      writer.allowTable(SortedDiffWriter.LISTED_BYTES_MAX);
+      writer.enableChecksumTable(SortedDiffWriter.LISTED_BYTES_MAX);
       opened = true;
     } finally {
       if (!opened) draft.close();
@@ -65,11 +66,11 @@ public final class HashBackupDraft implements Closeable {
   /** Resumes the earlier attempt. Starts over if there is none, or if its files are damaged. */
   public static HashBackupDraft open(
       Directory volume, PartialHashBackup from, Compression compression) throws IOException {
-    boolean isNew = !volume.has(DiffStore.DIRECTORY);
+    boolean isNew = !volume.exists(DiffStore.DIRECTORY);
     Directory directory = volume.child(DiffStore.DIRECTORY);
     if (isNew) volume.sync();
     if (from.upTo() > 0) {
-      note(directory).publish(from);
+      progressFile(directory).publish(from);
       try {
         return new HashBackupDraft(directory, from, compression);
       } catch (IOException e) {
@@ -80,16 +81,16 @@ public final class HashBackupDraft implements Closeable {
       }
     }
     delete(directory);
-    PartialHashBackup anew = from.at(0, 0);
-    note(directory).publish(anew);
+    PartialHashBackup anew = from.withProgress(0, 0);
+    progressFile(directory).publish(anew);
     return new HashBackupDraft(directory, anew, compression);
   }
 
-  public static Optional<PartialHashBackup> left(Directory volume) throws IOException {
-    if (!volume.has(DiffStore.DIRECTORY)) return Optional.empty();
+  public static Optional<PartialHashBackup> savedProgress(Directory volume) throws IOException {
+    if (!volume.exists(DiffStore.DIRECTORY)) return Optional.empty();
     Directory directory = volume.child(DiffStore.DIRECTORY);
     try {
-      return note(directory).load();
+      return progressFile(directory).load();
     } catch (IOException e) {
       LOG.warn(
           "{}: cannot reuse the data from an unfinished hash backup: {}",
@@ -107,48 +108,52 @@ public final class HashBackupDraft implements Closeable {
    * @param metadata must be fetched after the files are read, because a backup takes its hold
    *     before creating the files
    */
-  static void tidy(Directory volume, Supplier<ArchiveVolume> metadata, Diffs diffs)
+  static void cleanUp(Directory volume, Supplier<ArchiveVolume> metadata, DiffList diffs)
       throws IOException {
-    Optional<PartialHashBackup> left = left(volume);
+    Optional<PartialHashBackup> left = savedProgress(volume);
     if (left.isEmpty()) return;
     ArchiveVolume now = metadata.get();
     if (now.isHeldBy(left.get().operation())) return;
     long point = left.get().point().gid();
     long begin = left.get().origin().begin().gid();
-    boolean isThere =
+    boolean exists =
         now.image(point).isPresent()
-            || diffs.touching(point, point).stream().anyMatch(kept -> kept.end().gid() == point);
+            || diffs.touching(point, point).stream()
+                .anyMatch(storedDiff -> storedDiff.end().gid() == point);
     boolean isReplaced =
         now.images().stream().anyMatch(image -> image.point().gid() >= begin)
-            || diffs.compared().lasts().anyMatch(kept -> kept.end().gid() >= begin);
-    if (!isThere || isReplaced) giveUp(volume);
+            || diffs
+                .fromHashBackups()
+                .lastOfEachSpan()
+                .anyMatch(storedDiff -> storedDiff.end().gid() >= begin);
+    if (!exists || isReplaced) discard(volume);
   }
 
-  public static void giveUp(Directory volume) throws IOException {
-    if (left(volume).isEmpty()) return;
+  public static void discard(Directory volume) throws IOException {
+    if (savedProgress(volume).isEmpty()) return;
     delete(volume.child(DiffStore.DIRECTORY));
     LOG.info("{}: deleted obsolete data from an unfinished hash backup", volume.description());
   }
 
   private static void delete(Directory directory) throws IOException {
-    if (!directory.has(NOTE)) return;
-    directory.delete(BYTES);
+    if (!directory.exists(PROGRESS_FILE)) return;
+    directory.delete(DATA_FILE);
     directory.sync();
-    directory.delete(NOTE);
+    directory.delete(PROGRESS_FILE);
   }
 
-  private static MetadataFile<PartialHashBackup> note(Directory directory) {
-    return new MetadataFile<>(directory, NOTE, PartialHashBackup.class);
+  private static MetadataFile<PartialHashBackup> progressFile(Directory directory) {
+    return new MetadataFile<>(directory, PROGRESS_FILE, PartialHashBackup.class);
   }
 
   /** Checks for space. Call before comparing a range, because every block in it may differ. */
-  public void requireRoom(long bytes) throws IOException {
-    directory.requireRoom(bytes + GATHERED_BYTES + SortedDiffWriter.MEMORY_BYTES);
+  public void requireSpace(long bytes) throws IOException {
+    directory.requireSpace(bytes + BUFFER_BYTES + SortedDiffWriter.MEMORY_BYTES);
   }
 
   /** The progress at the start of this attempt. */
-  public PartialHashBackup begun() {
-    return begun;
+  public PartialHashBackup initialProgress() {
+    return initialProgress;
   }
 
   public SortedDiffWriter writer() {
@@ -156,16 +161,16 @@ public final class HashBackupDraft implements Closeable {
   }
 
   /** Writes all added data. The diff is then complete up to this offset. */
-  public void settle(long upTo) throws IOException {
+  public void writeBuffered(long upTo) throws IOException {
     writer.flush();
-    draft.settle();
-    settled = begun.at(upTo, writer.fileBytes());
+    draft.writeBuffered();
+    written = initialProgress.withProgress(upTo, writer.fileBytes());
   }
 
   /** Makes the data written by settle() durable. Another thread may add more data concurrently. */
-  public void keep() throws IOException {
+  public void checkpoint() throws IOException {
     draft.flush();
-    note(directory).publish(settled);
+    progressFile(directory).publish(written);
   }
 
   /** Completes the diff. No more data may be added. */
@@ -173,10 +178,10 @@ public final class HashBackupDraft implements Closeable {
     writer.finish(draft);
   }
 
-  public KeptDiff commit(DiffStore diffs, DiffSidecar sidecar) throws IOException {
-    KeptDiff kept = diffs.commit(draft, sidecar, false);
+  public StoredDiff commit(DiffStore diffs, DiffSidecar sidecar) throws IOException {
+    StoredDiff storedDiff = diffs.commit(draft, sidecar, false);
     delete(directory);
-    return kept;
+    return storedDiff;
   }
 
   @Override

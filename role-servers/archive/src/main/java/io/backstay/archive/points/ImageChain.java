@@ -1,11 +1,11 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.BinarySearch;
-import io.backstay.archive.diffs.Diffs;
-import io.backstay.archive.diffs.KeptDiff;
-import io.backstay.archive.diffs.Span;
-import io.backstay.archive.images.Image;
-import io.backstay.archive.points.QuietTimes.Quiet;
+import io.backstay.archive.diffs.DiffList;
+import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.model.Cut;
@@ -19,23 +19,23 @@ import java.util.Optional;
  * An image and the diffs that follow it without a gap. Its states are numbered by
  * <em>position</em>: 0 is the image, and n is the state after n diffs.
  *
- * @param kept all diffs of the branch
+ * @param branch all diffs of the branch
  * @param diffs the diffs of this chain, oldest first
  */
-public record ImageChain(Image image, Diffs kept, Diffs diffs) {
+public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
 
-  public static ImageChain of(Image image, Diffs kept) {
-    Diffs applying = toFinishApplying(image, kept);
-    Snap reached = applying.reaches(image.base().snap());
-    return new ImageChain(image, kept, applying.followedBy(kept.chain(reached, Long.MAX_VALUE)));
+  public static ImageChain of(ImageRecord image, DiffList kept) {
+    DiffList applying = pendingApplyDiffs(image, kept);
+    Snap reached = applying.stateAfter(image.base().snap());
+    return new ImageChain(image, kept, applying.concat(kept.longestChain(reached, Long.MAX_VALUE)));
   }
 
   /** The diffs that an unfinished apply has to write into the image. */
-  static Diffs toFinishApplying(Image image, Diffs kept) {
+  static DiffList pendingApplyDiffs(ImageRecord image, DiffList kept) {
     return image
         .applying()
-        .map(applying -> kept.chain(image.base().snap(), applying.to().gid()))
-        .orElse(Diffs.NONE);
+        .map(applying -> kept.longestChain(image.base().snap(), applying.to().gid()))
+        .orElse(DiffList.NONE);
   }
 
   /** The first usable gid. Once an apply has started, the image cannot serve earlier states. */
@@ -44,17 +44,17 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
   }
 
   /** The image and diffs that make up the point at exactly this gid, if the chain has one. */
-  Optional<Recipe> recipe(long gid) {
+  Optional<PointRecipe> recipe(long gid) {
     if (gid < usableFrom()) return Optional.empty();
-    Diffs made = kept.chain(image.base().snap(), gid);
-    if (!made.reaches(image.base().snap()).equals(Snap.clean(gid))) return Optional.empty();
+    DiffList made = branch.longestChain(image.base().snap(), gid);
+    if (!made.stateAfter(image.base().snap()).equals(Snap.clean(gid))) return Optional.empty();
     long sizeBytes = made.isEmpty() ? image.point().sizeBytes() : made.getLast().volumeBytes();
-    return Optional.of(new Recipe(gid, image, made, sizeBytes));
+    return Optional.of(new PointRecipe(gid, image, made, sizeBytes));
   }
 
   /** The newest state of the chain, clean or dirty. */
-  Snap reaches() {
-    return diffs.reaches(image.base().snap());
+  Snap newestState() {
+    return diffs.stateAfter(image.base().snap());
   }
 
   /** All clean states, oldest first. */
@@ -63,14 +63,14 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
     Snap reached = image.base().snap();
     if (reached.isClean() && image.applying().isEmpty()) ranges.add(new PointRange(this, 0, 1));
     int position = 1;
-    for (Span span : diffs.spans()) {
+    for (DiffSpan span : diffs.spans()) {
       Diff first = span.getFirst().diff();
       long firstGid = Math.max(usableFrom(), first.isClean() ? reached.end() : first.to().end());
-      int skipped = span.endingUpTo(firstGid - 1);
+      int skipped = span.countEndingUpTo(firstGid - 1);
       if (skipped < span.size())
         ranges.add(new PointRange(this, position + skipped, position + span.size()));
       position += span.size();
-      reached = Diffs.reaches(reached, span);
+      reached = DiffList.stateAfter(reached, span);
     }
     return ranges;
   }
@@ -97,24 +97,24 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
    *
    * @param quiet the storage server's report that nothing was written after its newest cut
    */
-  List<Point> points(int from, int to, Optional<Quiet> quiet) {
+  List<Point> points(int from, int to, Optional<QuietReport> quiet) {
     List<Point> points = new ArrayList<>();
-    Optional<KeptDiff> next =
+    Optional<StoredDiff> next =
         to <= diffs.size() ? Optional.of(diffs.get(to - 1)) : Optional.empty();
     Optional<Instant> until = quietAfter(to - 1, quiet);
     for (int position = to - 1; position >= from; position--) {
-      Optional<KeptDiff> leading =
+      Optional<StoredDiff> leading =
           position == 0 ? Optional.empty() : Optional.of(diffs.get(position - 1));
-      Cut cut = leading.map(KeptDiff::end).orElse(image.base().end());
+      Cut cut = leading.map(StoredDiff::end).orElse(image.base().end());
       if (position < to - 1) until = quietAfter(cut, next.orElseThrow(), until);
       Point point = leading.isEmpty() ? image.point() : point(leading.get(), next);
-      points.add(timed(point, until.map(cut::shown), doubt(point, position, next)));
+      points.add(timed(point, until.map(cut::toWallTime), timeRange(point, position, next)));
       next = leading;
     }
     return points.reversed();
   }
 
-  private static Point point(KeptDiff leading, Optional<KeptDiff> next) {
+  private static Point point(StoredDiff leading, Optional<StoredDiff> next) {
     Cut cut = leading.end();
     return new Point(
         cut.gid(),
@@ -129,15 +129,17 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
   }
 
   /** After a crash, several cuts carry the restart time, which is correct only for the last. */
-  private Optional<Point.Doubt> doubt(Point point, int position, Optional<KeptDiff> next) {
+  private Optional<Point.TimeRange> timeRange(
+      Point point, int position, Optional<StoredDiff> next) {
     return next.filter(diff -> diff.sharesTime() && diff.begin().gid() == point.gid())
         .map(_ -> cut(Math.max(0, position - 1)).time())
         .filter(before -> before.isBefore(point.time()))
-        .map(before -> new Point.Doubt(before, point.time()));
+        .map(before -> new Point.TimeRange(before, point.time()));
   }
 
-  private static Point timed(Point point, Optional<Instant> until, Optional<Point.Doubt> doubt) {
-    return point.with(until.filter(then -> then.isAfter(point.time())), doubt);
+  private static Point timed(
+      Point point, Optional<Instant> until, Optional<Point.TimeRange> timeRange) {
+    return point.withTimeBounds(until.filter(then -> then.isAfter(point.time())), timeRange);
   }
 
   /**
@@ -145,17 +147,17 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
    * write before the next cut, or from a storage server's report, and is based on a clock that is
    * never set back.
    */
-  private Optional<Instant> quietAfter(int position, Optional<Quiet> quiet) {
+  private Optional<Instant> quietAfter(int position, Optional<QuietReport> quiet) {
     Optional<Instant> until = Optional.empty();
     for (int at = position; at < diffs.size(); ) {
-      Span rest = diffs.spanFrom(at);
+      DiffSpan rest = diffs.spanFrom(at);
       // If the next diff starts before this cut, it does not record the first write after the cut.
       if (rest.getFirst().begin().gid() != cut(at).gid()) return until;
       long lsid = rest.getFirst().begin().lsid();
       int idle =
           !rest.getFirst().isQuiet()
               ? 0
-              : BinarySearch.first(rest.size(), i -> rest.get(i).end().lsid() != lsid);
+              : BinarySearch.firstMatch(rest.size(), i -> rest.get(i).end().lsid() != lsid);
       if (idle > 0) until = rest.get(idle - 1).quietUntil();
       if (idle < rest.size()) return orElse(rest.get(idle).quietUntil(), until);
       at += idle;
@@ -164,12 +166,13 @@ public record ImageChain(Image image, Diffs kept, Diffs diffs) {
     return orElse(
         quiet
             .filter(one -> one.session() == last.session() && one.gid() == last.gid())
-            .map(one -> last.steady(one.at())),
+            .map(one -> last.toSteadyTime(one.at())),
         until);
   }
 
   /** Like the method above, but reuses the known result for the next state. */
-  private static Optional<Instant> quietAfter(Cut cut, KeptDiff next, Optional<Instant> afterNext) {
+  private static Optional<Instant> quietAfter(
+      Cut cut, StoredDiff next, Optional<Instant> afterNext) {
     if (next.begin().gid() != cut.gid()) return Optional.empty();
     return next.isQuiet() ? orElse(afterNext, next.quietUntil()) : next.quietUntil();
   }

@@ -31,11 +31,11 @@ public record PartialHashBackup(
         open.operation(), open.stamp(), open.sizeBytes(), point, origin, 0, 0);
   }
 
-  public PartialHashBackup by(String newOperation) {
+  public PartialHashBackup withOperation(String newOperation) {
     return new PartialHashBackup(newOperation, stamp, sizeBytes, point, origin, upTo, fileBytes);
   }
 
-  PartialHashBackup at(long newUpTo, long newFileBytes) {
+  PartialHashBackup withProgress(long newUpTo, long newFileBytes) {
     return new PartialHashBackup(operation, stamp, sizeBytes, point, origin, newUpTo, newFileBytes);
   }
 
@@ -43,14 +43,14 @@ public record PartialHashBackup(
    * Whether there is evidence that the source is the same: its log session or its change stamp
    * matches. Without evidence, only the same operation may resume (rule L10).
    */
-  public boolean isOf(Message.OpenImage open) {
+  public boolean hasSameSource(Message.OpenImage open) {
     return sizeBytes == open.sizeBytes()
         && stamp.equals(open.stamp())
-        && (stamp.known() || operation.equals(open.operation()));
+        && (stamp.isKnown() || operation.equals(open.operation()));
   }
 
-  public boolean leadsFrom(Recipe recipe) {
-    Cut cut = recipe.end();
-    return cut.gid() == point.gid() && cut.hasMark(point.mark());
+  public boolean isBasedOn(PointRecipe recipe) {
+    Cut cut = recipe.endCut();
+    return cut.gid() == point.gid() && cut.hasFingerprint(point.fingerprint());
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.BinarySearch;
-import io.backstay.archive.images.Image;
-import io.backstay.archive.points.QuietTimes.Quiet;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.model.Point;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,29 +21,32 @@ final class PointList {
   /** The index of each range's first point, followed by the number of points. */
   private final int[] starts;
 
-  private final PointTimes times;
+  private final PointTimeResolver times;
 
   /**
    * @param quiet the storage server's report that nothing was written after its newest cut
    * @param mirrored whether the log may be missing writes, and so cannot prove that a period was
    *     write-free
    */
-  PointList(List<PointRange> ranges, Optional<Quiet> quiet, boolean mirrored) {
+  PointList(List<PointRange> ranges, Optional<QuietReport> quiet, boolean mirrored) {
     this.ranges = ranges;
     this.starts = new int[ranges.size() + 1];
     for (int i = 0; i < ranges.size(); i++) starts[i + 1] = starts[i] + ranges.get(i).size();
-    this.times = new PointTimes(ranges.stream().map(it -> block(it, quiet, mirrored)).toList());
+    this.times =
+        new PointTimeResolver(ranges.stream().map(it -> block(it, quiet, mirrored)).toList());
   }
 
-  private static PointTimes.Block block(PointRange range, Optional<Quiet> quiet, boolean mirrored) {
+  private static PointTimeResolver.Block block(
+      PointRange range, Optional<QuietReport> quiet, boolean mirrored) {
     ImageChain chain = range.chain();
-    return new PointTimes.Block(
+    return new PointTimeResolver.Block(
         chain.cut(range.from()).clockSet().orElse(Duration.ZERO),
         chain.time(range.from()),
         chain.time(range.to() - 1),
         () -> {
           List<Point> points = chain.points(range.from(), range.to(), quiet);
-          if (mirrored) points.replaceAll(point -> point.with(Optional.empty(), point.doubt()));
+          if (mirrored)
+            points.replaceAll(point -> point.withTimeBounds(Optional.empty(), point.timeRange()));
           return points;
         });
   }
@@ -57,7 +60,7 @@ final class PointList {
   }
 
   private int rangeOf(int index) {
-    return BinarySearch.first(ranges.size(), range -> starts[range + 1] > index);
+    return BinarySearch.firstMatch(ranges.size(), range -> starts[range + 1] > index);
   }
 
   long gid(int index) {
@@ -65,13 +68,13 @@ final class PointList {
     return ranges.get(range).gid(index - starts[range]);
   }
 
-  Image image(int index) {
+  ImageRecord image(int index) {
     return ranges.get(rangeOf(index)).chain().image();
   }
 
   /** The number of points up to and including this gid. */
   int countUpTo(long gid) {
-    int range = BinarySearch.first(ranges.size(), i -> ranges.get(i).gid(0) > gid) - 1;
+    int range = BinarySearch.firstMatch(ranges.size(), i -> ranges.get(i).gid(0) > gid) - 1;
     return range < 0 ? 0 : starts[range] + ranges.get(range).countUpTo(gid);
   }
 
@@ -116,9 +119,9 @@ final class PointList {
       @Override
       public Point get(int visible) {
         Objects.checkIndex(visible, size());
-        int index = visible + BinarySearch.first(hidden.length, i -> hidden[i] - i > visible);
+        int index = visible + BinarySearch.firstMatch(hidden.length, i -> hidden[i] - i > visible);
         if (range < 0 || index < starts[range] || index >= starts[range + 1]) {
-          points = times.judged(rangeOf(index));
+          points = times.resolve(rangeOf(index));
           range = rangeOf(index);
         }
         return points.get(index - starts[range]);

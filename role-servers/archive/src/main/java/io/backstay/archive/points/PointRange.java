@@ -8,7 +8,7 @@ import java.util.List;
 
 /**
  * Consecutive points of a chain, at positions {@code [from, to)}. A range is either the image
- * alone, or the end states of some diffs in one {@link io.backstay.archive.diffs.Span}.
+ * alone, or the end states of some diffs in one {@link io.backstay.archive.diffs.DiffSpan}.
  */
 record PointRange(ImageChain chain, int from, int to) {
   int size() {
@@ -33,7 +33,7 @@ record PointRange(ImageChain chain, int from, int to) {
 
   int countUpTo(long gid) {
     if (from == 0) return gid(0) <= gid ? 1 : 0;
-    return Math.clamp(chain.diffs().endingUpTo(gid) + 1L - from, 0, size());
+    return Math.clamp(chain.diffs().countEndingUpTo(gid) + 1L - from, 0, size());
   }
 
   private PointRange limit(int count) {

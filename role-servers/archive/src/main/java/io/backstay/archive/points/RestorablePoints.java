@@ -1,14 +1,14 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.BinarySearch;
-import io.backstay.archive.diffs.KeptDiff;
-import io.backstay.archive.images.Image;
-import io.backstay.archive.points.QuietTimes.Quiet;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.QuietTimeTracker.QuietReport;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Session;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -52,7 +52,7 @@ public final class RestorablePoints {
   RestorablePoints(
       String volume,
       List<ImageChain> chains,
-      Optional<Quiet> quiet,
+      Optional<QuietReport> quiet,
       boolean mirrored,
       Set<Long> deleted) {
     this.volume = volume;
@@ -97,7 +97,7 @@ public final class RestorablePoints {
 
   /** The visible points between two gids, inclusive, oldest first. */
   public List<Point> between(long fromGid, long toGid) {
-    int from = before(fromGid);
+    int from = countBefore(fromGid);
     return points().subList(from, Math.max(from, visible(all.countUpTo(toGid))));
   }
 
@@ -108,16 +108,16 @@ public final class RestorablePoints {
    *
    * @param max the maximum number to return; if there are more, some in the middle are omitted
    */
-  public List<Point> around(Instant time, int max) {
+  public List<Point> candidatesAround(Instant time, int max) {
     List<Point> points = points();
     int next = visible(all.endOfCertainlyUpTo(time));
-    while (next > 0 && points.get(next - 1).latest().isAfter(time)) next--;
+    while (next > 0 && points.get(next - 1).latestTime().isAfter(time)) next--;
     List<Point> found =
         new ArrayList<>(points.subList(Math.max(0, next - 1), Math.min(next + 1, points.size())));
     // A point's uncertainty may reach back to the time of the previous point, so include one more.
     int end = Math.min(visible(all.endOfPossiblyUpTo(time)) + 1, points.size());
     for (int i = next + 1; i < end; i++) {
-      if (points.get(i).earliest().isAfter(time)) continue;
+      if (points.get(i).earliestTime().isAfter(time)) continue;
       if (found.size() == max) found.removeLast();
       found.add(points.get(i));
     }
@@ -143,11 +143,11 @@ public final class RestorablePoints {
 
   /** The point with this gid, even if it is deleted. */
   public Optional<Point> find(long gid) {
-    return upTo(gid).filter(point -> point.gid() == gid);
+    return newestUpTo(gid).filter(point -> point.gid() == gid);
   }
 
   /** The newest point at or before this gid. */
-  public Optional<Point> upTo(long gid) {
+  public Optional<Point> newestUpTo(long gid) {
     int count = all.countUpTo(gid);
     return count == 0 ? Optional.empty() : Optional.of(withDeleted().get(count - 1));
   }
@@ -156,36 +156,36 @@ public final class RestorablePoints {
    * The newest point, at or before this gid, that leads to all later points. Old-log points after
    * the start of a hash backup are a dead end (rule H1).
    */
-  public Optional<Point> leadingOnUpTo(long gid) {
-    Optional<Point> point = upTo(gid);
+  public Optional<Point> newestAncestorUpTo(long gid) {
+    Optional<Point> point = newestUpTo(gid);
     while (point.isPresent()) {
       OptionalLong hashBackup = hashBackupBefore(point.get().gid());
       if (hashBackup.isEmpty()) return point;
-      point = upTo(hashBackup.getAsLong());
+      point = newestUpTo(hashBackup.getAsLong());
     }
     return point;
   }
 
   /** The start gid of a hash backup that bypasses this point. */
   private OptionalLong hashBackupBefore(long gid) {
-    Recipe recipe = recipe(gid).orElseThrow();
+    PointRecipe recipe = recipe(gid).orElseThrow();
     long serial = recipe.image().serial();
     return chains.stream()
         .filter(chain -> chain.image().serial() == serial && chain.recipe(gid).isEmpty())
-        .flatMap(chain -> chain.diffs().compared().stream())
+        .flatMap(chain -> chain.diffs().fromHashBackups().stream())
         .filter(diff -> diff.fromGid() < gid && recipe.diffs().find(diff).isEmpty())
-        .mapToLong(KeptDiff::fromGid)
+        .mapToLong(StoredDiff::fromGid)
         .min();
   }
 
   /** Number of points before this gid. */
-  public int before(long gid) {
+  public int countBefore(long gid) {
     return gid <= 0 ? 0 : visible(all.countUpTo(gid - 1));
   }
 
   /** How many of the first {@code count} points are not deleted. */
   private int visible(int count) {
-    return count - BinarySearch.first(deleted.length, i -> deleted[i] >= count);
+    return count - BinarySearch.firstMatch(deleted.length, i -> deleted[i] >= count);
   }
 
   public boolean has(long gid) {
@@ -194,13 +194,13 @@ public final class RestorablePoints {
   }
 
   /** Serial number of the image that the point needs. Empty if there is no such point. */
-  public Optional<Long> image(long gid) {
+  public Optional<Long> imageSerial(long gid) {
     int index = all.indexOf(gid);
     return index < 0 ? Optional.empty() : Optional.of(all.image(index).serial());
   }
 
   /** Serial numbers of the images needed by the selected points, including deleted points. */
-  public Set<Long> images(LongPredicate gids) {
+  public Set<Long> imageSerials(LongPredicate gids) {
     Set<Long> needed = new HashSet<>();
     for (PointRange range : all.ranges()) {
       long serial = range.chain().image().serial();
@@ -211,7 +211,7 @@ public final class RestorablePoints {
   }
 
   /** The first point after {@code afterGid} that cannot be restored without this image. */
-  public Optional<Point> firstNeeding(Image image, long afterGid) {
+  public Optional<Point> firstNeeding(ImageRecord image, long afterGid) {
     List<ImageChain> rest =
         chains.stream().filter(it -> it.image().serial() != image.serial()).toList();
     RestorablePoints left = new RestorablePoints(volume, rest, Optional.empty(), true, Set.of());
@@ -221,7 +221,7 @@ public final class RestorablePoints {
   }
 
   /** The image and diffs that make up a point. */
-  public Optional<Recipe> recipe(long gid) {
+  public Optional<PointRecipe> recipe(long gid) {
     if (all.indexOf(gid) < 0) return Optional.empty();
     return chains.stream().flatMap(chain -> chain.recipe(gid).stream()).findFirst();
   }
@@ -229,10 +229,10 @@ public final class RestorablePoints {
   /**
    * @param attempted describes the action, for the refusal message
    */
-  public void require(long gid, String attempted) throws RefusedException {
+  public void require(long gid, String attempted) throws BackstayException {
     if (has(gid)) return;
     List<Point> points = points();
-    int next = before(gid);
+    int next = countBefore(gid);
     String near =
         points
             .subList(Math.max(0, next - 2 * NEAR), Math.min(points.size(), next + 2 * NEAR))
@@ -243,17 +243,17 @@ public final class RestorablePoints {
             .sorted()
             .map(Object::toString)
             .collect(Collectors.joining(", "));
-    throw new RefusedException(
-        Refusal.of(RefusalCode.POINT_NOT_FOUND, "there is no point with gid %d".formatted(gid))
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "there is no point with gid %d".formatted(gid))
             .attempted("%s of %s".formatted(attempted, volume))
             .found(near.isEmpty() ? "no restore points" : "the nearest points have gids " + near)
             .next("see 'backstay point list " + volume + "'"));
   }
 
   /** The session of the newest state, clean or dirty. */
-  public Optional<Session> session() {
+  public Optional<LogSession> session() {
     return chains.stream()
-        .max(Comparator.comparingLong(chain -> chain.reaches().begin()))
+        .max(Comparator.comparingLong(chain -> chain.newestState().begin()))
         .map(chain ->
             chain.diffs().isEmpty()
                 ? chain.image().base().session()
@@ -262,6 +262,6 @@ public final class RestorablePoints {
 
   /** The highest gid in any chain, whether its state is clean or dirty. */
   public OptionalLong latestGid() {
-    return chains.stream().mapToLong(chain -> chain.reaches().begin()).max();
+    return chains.stream().mapToLong(chain -> chain.newestState().begin()).max();
   }
 }

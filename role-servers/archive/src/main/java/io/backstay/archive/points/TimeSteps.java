@@ -12,7 +12,7 @@ record TimeSteps(Instant from, Instant to, long stepMillis) {
   }
 
   int count() {
-    return index(to.minusNanos(1)) + 1;
+    return indexOf(to.minusNanos(1)) + 1;
   }
 
   boolean contains(Instant time) {
@@ -20,7 +20,7 @@ record TimeSteps(Instant from, Instant to, long stepMillis) {
   }
 
   /** The step of a time within the span. */
-  int index(Instant time) {
+  int indexOf(Instant time) {
     return (int) (Duration.between(from, time).toMillis() / stepMillis);
   }
 
@@ -32,7 +32,7 @@ record TimeSteps(Instant from, Instant to, long stepMillis) {
   void mark(BitSet steps, Instant begin, Instant end) {
     if (!overlaps(begin, end)) return;
     steps.set(
-        begin.isBefore(from) ? 0 : index(begin),
-        end.isAfter(to) ? count() : index(end.minusNanos(1)) + 1);
+        begin.isBefore(from) ? 0 : indexOf(begin),
+        end.isAfter(to) ? count() : indexOf(end.minusNanos(1)) + 1);
   }
 }

@@ -3,13 +3,13 @@ package io.backstay.archive.points;
 import io.backstay.archive.diffs.DamagedDiffException;
 import io.backstay.archive.diffs.DiffLayer;
 import io.backstay.archive.images.CorruptImageException;
-import io.backstay.archive.images.OpenImages;
+import io.backstay.archive.images.ImageReadTracker;
+import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.Sidecar;
 import io.backstay.archive.images.StoredImage;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
-import io.backstay.transfer.Range;
+import io.backstay.seam.Env;
+import io.backstay.transfer.ImageRange;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,18 +26,23 @@ import java.util.Optional;
 final class VirtualImage implements PointImage {
   private final StoredImage image;
   private final DiffLayer diffs;
-  private final OpenImages.Use use;
+  private final ImageReadTracker.ReadLease readLease;
   private final long sizeBytes;
-  private final Time time;
+  private final Env env;
 
   /**
    * @param image closed together with this object, as are {@code diffs} and {@code use}
    */
-  VirtualImage(StoredImage image, DiffLayer diffs, OpenImages.Use use, long sizeBytes, Time time) {
-    this.time = time;
+  VirtualImage(
+      StoredImage image,
+      DiffLayer diffs,
+      ImageReadTracker.ReadLease readLease,
+      long sizeBytes,
+      Env env) {
+    this.env = env;
     this.image = image;
     this.diffs = diffs;
-    this.use = use;
+    this.readLease = readLease;
     this.sizeBytes = sizeBytes;
   }
 
@@ -65,7 +70,7 @@ final class VirtualImage implements PointImage {
 
   /** The first range that has data in the image or is changed by a diff. */
   private long nextTouched(long offset, long end) throws IOException {
-    long held = Math.min(end, diffs.nextHeld(offset).orElse(end));
+    long held = Math.min(end, diffs.nextCovered(offset).orElse(end));
     long endOfImage = Math.min(held, image.sizeBytes());
     long stored = image.nextData(offset, endOfImage);
     long data = stored < endOfImage ? stored : held;
@@ -73,22 +78,22 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public Range read(long offset, BufferPool.Lease lease) throws IOException {
+  public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
     boolean kept = false;
     try {
       int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
-      DiffLayer.Overlay overlay = diffs.over(offset, length);
+      DiffLayer.Overlay overlay = diffs.overlay(offset, length);
       if (overlay.isEmpty() && offset + length <= image.sizeBytes()) {
         kept = true;
         return image.read(offset, lease);
       }
       ByteBuffer bytes = lease.buffer().clear().limit(length);
-      try (DiffLayer.Fetch _ = overlay.fetch(time)) {
+      try (DiffLayer.Prefetch _ = overlay.prefetch(env)) {
         readStored(offset, bytes, overlay);
       }
-      overlay.putInto(bytes);
-      Range range = Range.of(offset, bytes, lease);
-      kept = range instanceof Range.Chunk;
+      overlay.copyInto(bytes);
+      ImageRange range = ImageRange.of(offset, bytes, lease);
+      kept = range instanceof ImageRange.Chunk;
       return range;
     } catch (DamagedDiffException e) {
       throw new CorruptImageException(offset, e.getMessage());
@@ -98,21 +103,21 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public Optional<Sidecar.Entry> stored(long offset) throws IOException {
+  public Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
     boolean isImage =
         offset + length <= image.sizeBytes()
-            && !use.isRewritten()
-            && diffs.over(offset, length).isEmpty();
-    return isImage ? image.stored(offset) : Optional.empty();
+            && !readLease.isRewritten()
+            && diffs.overlay(offset, length).isEmpty();
+    return isImage ? image.storedChecksums(offset) : Optional.empty();
   }
 
   @Override
   public void readBlock(long offset, ByteBuffer into) throws IOException {
     try {
-      DiffLayer.Overlay overlay = diffs.over(offset, into.remaining());
+      DiffLayer.Overlay overlay = diffs.overlay(offset, into.remaining());
       readStored(offset, into, overlay);
-      overlay.putInto(into);
+      overlay.copyInto(into);
       into.position(into.limit());
     } catch (DamagedDiffException e) {
       throw new CorruptImageException(offset, e.getMessage());
@@ -122,28 +127,28 @@ final class VirtualImage implements PointImage {
   /** Reads the blocks that the diffs do not fully cover. */
   private void readStored(long offset, ByteBuffer into, DiffLayer.Overlay overlay)
       throws IOException {
-    int wanted = ~overlay.covered();
-    int unsure = unsure(offset, into.remaining(), overlay);
+    int wanted = ~overlay.coveredMask();
+    int unsure = rewrittenMask(offset, into.remaining(), overlay);
     try {
       image.readInto(offset, into, wanted, unsure);
     } catch (CorruptImageException e) {
       // A mismatch is not damage if an apply started rewriting these blocks during the read.
-      int unsureNow = unsure(offset, into.remaining(), overlay);
+      int unsureNow = rewrittenMask(offset, into.remaining(), overlay);
       if (unsureNow == unsure) throw e;
       image.readInto(offset, into, wanted, unsureNow);
     }
   }
 
-  private int unsure(long offset, int lengthBytes, DiffLayer.Overlay overlay) {
-    if (!use.isRewritten()) return 0;
+  private int rewrittenMask(long offset, int lengthBytes, DiffLayer.Overlay overlay) {
+    if (!readLease.isRewritten()) return 0;
     // If the volume has grown, the apply makes the last block of the image longer.
     boolean grows = sizeBytes > image.sizeBytes() && offset + lengthBytes > image.sizeBytes();
-    return grows ? ~0 : overlay.touched();
+    return grows ? ~0 : overlay.touchedMask();
   }
 
   @Override
   public void close() throws IOException {
-    try (use;
+    try (readLease;
         diffs) {
       image.close();
     }

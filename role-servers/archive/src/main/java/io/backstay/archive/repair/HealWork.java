@@ -1,21 +1,21 @@
 package io.backstay.archive.repair;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.Image;
 import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.points.PointImages;
-import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.scrub.Scrubber;
-import io.backstay.model.Heal;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.HealRequest;
 import io.backstay.model.WorkResult;
-import io.backstay.server.RoleParts;
-import io.backstay.volume.OperationRole.Conclusion;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
 import io.backstay.volume.RunningOperation;
-import io.backstay.volume.Task;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Set;
@@ -23,43 +23,45 @@ import java.util.stream.Collectors;
 
 /** Replaces damaged data with data from another archive (rule P19). */
 public record HealWork(
-    RoleParts parts,
-    VolumeStore<ArchiveVolume> store,
-    VolumeHistories histories,
-    PointImages points,
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points,
     Scrubber scrubber)
-    implements Task<ArchiveVolume, Heal> {
+    implements OperationTask<ArchiveVolume, HealRequest> {
   /** Refuses during an unfinished apply, because new data may not have its checksums yet. */
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Heal work)
-      throws RefusedException {
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, HealRequest work)
+      throws BackstayException {
     if (before.images().stream().allMatch(image -> image.applying().isEmpty())) return before;
-    throw new RefusedException(
-        Refusal.of(
-                RefusalCode.WRONG_STATE,
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.WRONG_STATE,
                 "an unfinished apply operation has changed part of the image")
             .attempted("heal " + start.volume())
             .next("run the apply operation again; to find it: backstay run list"));
   }
 
   @Override
-  public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Heal work)
-      throws RefusedException, IOException, InterruptedException {
-    HealRun run = new HealRun(this, operation, work);
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, HealRequest work)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeHealer run = new VolumeHealer(this, operation, work);
     WorkResult.Healed healed = run.heal();
-    if (run.replaced().isEmpty()) return new Conclusion<>(healed, before -> before);
+    if (run.supersededImages().isEmpty()) return new Completion<>(healed, before -> before);
     String volume = operation.volume();
-    for (Image image : run.replaced()) ImageFiles.setAside(store.directory(volume), image.serial());
-    Set<Long> gone = run.replaced().stream().map(Image::serial).collect(Collectors.toSet());
-    return new Conclusion<>(
+    for (ImageRecord image : run.supersededImages())
+      ImageFiles.quarantine(store.directory(volume), image.serial());
+    Set<Long> gone =
+        run.supersededImages().stream().map(ImageRecord::serial).collect(Collectors.toSet());
+    return new Completion<>(
         healed,
         before ->
-            before.with(
+            before.withLedger(
                 before.images().stream().filter(one -> !gone.contains(one.serial())).toList()));
   }
 
-  boolean isReplaced(String volume, Image image) {
-    Set<Long> lost = points.lost().of(volume).keySet();
+  boolean isReplaced(String volume, ImageRecord image) {
+    Set<Long> lost = points.lostImages().lostImages(volume).keySet();
     return store.get(volume).images().stream()
         .anyMatch(one -> one.point().gid() > image.point().gid() && !lost.contains(one.serial()));
   }

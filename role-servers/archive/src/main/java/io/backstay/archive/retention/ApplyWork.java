@@ -2,31 +2,31 @@ package io.backstay.archive.retention;
 
 import io.backstay.archive.diffs.DamagedDiffException;
 import io.backstay.archive.diffs.DiffLayer;
+import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.Diffs;
-import io.backstay.archive.diffs.KeptDiff;
-import io.backstay.archive.images.Applying;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ApplyProgress;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.CorruptImageException;
-import io.backstay.archive.images.Generations;
-import io.backstay.archive.images.Image;
+import io.backstay.archive.images.CutRange;
 import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageNote;
-import io.backstay.archive.points.ArchiveParts;
-import io.backstay.archive.points.Branches;
-import io.backstay.archive.points.Recipe;
+import io.backstay.archive.images.ImageNoteFile;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.BranchResolver;
+import io.backstay.archive.points.PointRecipe;
 import io.backstay.archive.points.RestorablePoints;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.volume.LedgerEntry;
-import io.backstay.volume.OperationRole.Conclusion;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
 import io.backstay.volume.RunningOperation;
-import io.backstay.volume.Task;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Instant;
@@ -39,43 +39,46 @@ import java.util.Optional;
  * (rule X9). Earlier points are lost as soon as the work begins, because the image is changed in
  * place. If an apply is interrupted, the next apply resumes it.
  */
-public record ApplyWork(ArchiveParts at, RemovalCheck admission)
-    implements Task<ArchiveVolume, Work.Apply> {
+public record ApplyWork(ArchiveContext archive, RemovalValidator validator)
+    implements OperationTask<ArchiveVolume, Work.Apply> {
   /**
    * Before any byte of the image is changed, a single metadata write records the apply, the loss of
    * the earlier points and the ledger entry.
    */
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Apply apply)
-      throws RefusedException, IOException {
-    RestorablePoints restorables = at.points().of(before);
-    Point target = allowed(before, restorables, start, apply);
-    Recipe recipe = restorables.recipe(target.gid()).orElseThrow();
-    int destroyed = restorables.before(target.gid());
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Apply apply)
+      throws BackstayException, IOException {
+    RestorablePoints restorables = archive.points().restorablePoints(before);
+    Point target = allowedTarget(before, restorables, start, apply);
+    PointRecipe recipe = restorables.recipe(target.gid()).orElseThrow();
+    int destroyed = restorables.countBefore(target.gid());
     ArchiveVolume allowed =
         destroyed == 0
             ? before
-            : admission.using(before, start, "apply", Long.toString(apply.gid()));
-    return recipe.diffs().isEmpty() ? allowed : applying(allowed, recipe, destroyed);
+            : validator.consumeGrant(before, start, "apply", Long.toString(apply.gid()));
+    return recipe.diffs().isEmpty() ? allowed : withApplyStarted(allowed, recipe, destroyed);
   }
 
   /** The point that will become the oldest. Refuses if an older point is still needed. */
-  private Point allowed(
-      ArchiveVolume before, RestorablePoints restorables, Command.Start start, Work.Apply apply)
-      throws RefusedException {
+  private Point allowedTarget(
+      ArchiveVolume before,
+      RestorablePoints restorables,
+      Command.StartOperation start,
+      Work.Apply apply)
+      throws BackstayException {
     Point target = target(before, restorables, apply);
-    admission.refuseHeld(before, start, gid -> gid < target.gid());
-    admission.refuseRead(at.points().open(), start, target.gid());
+    validator.requireNotHeld(before, start, gid -> gid < target.gid());
+    validator.requireNoReaders(archive.points().open(), start, target.gid());
     return target;
   }
 
   /** The points that {@link #admit} would destroy, and the new oldest point. */
-  public Iterable<RemovalDecision> fates(
-      ArchiveVolume volume, Command.Start start, Work.Apply apply)
-      throws RefusedException, IOException {
-    RestorablePoints restorables = at.points().of(volume);
-    long oldest = allowed(volume, restorables, start, apply).gid();
-    return Fates.of(
+  public Iterable<RemovalDecision> decisions(
+      ArchiveVolume volume, Command.StartOperation start, Work.Apply apply)
+      throws BackstayException, IOException {
+    RestorablePoints restorables = archive.points().restorablePoints(volume);
+    long oldest = allowedTarget(volume, restorables, start, apply).gid();
+    return RemovalDecisions.of(
         restorables.between(0, oldest),
         point ->
             RemovalDecision.of(
@@ -86,27 +89,28 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
    * Like {@link #admit}, but for a caller that already has permission to destroy the points before
    * {@code gid}. Fails if any of them is being read.
    */
-  ArchiveVolume begin(ArchiveVolume before, long gid) throws RefusedException, IOException {
-    RestorablePoints restorables = at.points().of(before);
+  ArchiveVolume begin(ArchiveVolume before, long gid) throws BackstayException, IOException {
+    RestorablePoints restorables = archive.points().restorablePoints(before);
     Point target = target(before, restorables, new Work.Apply(gid, Optional.empty()));
-    Recipe recipe = restorables.recipe(target.gid()).orElseThrow();
-    admission.requireFree(before, held -> held < target.gid());
+    PointRecipe recipe = restorables.recipe(target.gid()).orElseThrow();
+    validator.requireStillNotHeld(before, held -> held < target.gid());
     boolean isRead =
-        at.points()
+        archive
+            .points()
             .open()
-            .oldestRead(before.volume())
+            .oldestGidInUse(before.volume())
             .filter(read -> read < target.gid())
             .isPresent();
     if (isRead)
       throw new IOException("a point before gid %d is being read".formatted(target.gid()));
     return recipe.diffs().isEmpty()
         ? before
-        : applying(before, recipe, restorables.before(target.gid()));
+        : withApplyStarted(before, recipe, restorables.countBefore(target.gid()));
   }
 
   /** The newest point up to the requested gid, but no older than an unfinished apply's target. */
   private static Point target(ArchiveVolume before, RestorablePoints restorables, Work.Apply apply)
-      throws RefusedException {
+      throws BackstayException {
     long least =
         before.images().stream()
             .flatMap(image -> image.applying().stream())
@@ -114,25 +118,26 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
             .max()
             .orElse(0);
     long gid = Math.max(least, apply.gid());
-    Optional<Point> target = restorables.leadingOnUpTo(gid);
+    Optional<Point> target = restorables.newestAncestorUpTo(gid);
     if (target.isEmpty()) restorables.require(gid, "apply");
     return target.orElseThrow();
   }
 
-  private static ArchiveVolume applying(ArchiveVolume before, Recipe recipe, int destroyed) {
-    KeptDiff last = recipe.diffs().getLast();
+  private static ArchiveVolume withApplyStarted(
+      ArchiveVolume before, PointRecipe recipe, int destroyed) {
+    StoredDiff last = recipe.diffs().getLast();
     // An unfinished apply may have changed any data up to the position it recorded.
-    Optional<Applying> begun = recipe.image().applying();
+    Optional<ApplyProgress> begun = recipe.image().applying();
     boolean same = begun.isPresent() && begun.get().to().equals(last.end());
-    Applying next =
-        new Applying(
+    ApplyProgress next =
+        new ApplyProgress(
             last.end(),
             recipe.sizeBytes(),
             recipe.diffs().size(),
             destroyed,
             same ? begun.get().doneBytes() : 0,
-            begun.map(Applying::begunBytes).orElse(0L));
-    return before.with(
+            begun.map(ApplyProgress::begunBytes).orElse(0L));
+    return before.withLedger(
         before.images().stream()
             .map(image ->
                 image.serial() == recipe.image().serial() ? image.with(Optional.of(next)) : image)
@@ -140,86 +145,94 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
   }
 
   @Override
-  public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Work.Apply apply)
-      throws RefusedException, IOException, InterruptedException {
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Apply apply)
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    ArchiveVolume now = at.store().get(volume);
-    Optional<Image> begun =
+    ArchiveVolume now = archive.store().get(volume);
+    Optional<ImageRecord> begun =
         now.images().stream().filter(image -> image.applying().isPresent()).findFirst();
-    if (begun.isEmpty()) return nothingToFold(operation, apply);
-    Image image = begun.get();
-    Applying applying = image.applying().get();
-    Diffs chain = Branches.toFinishApplying(now, image, at.histories().of(volume));
+    if (begun.isEmpty()) return nothingToApply(operation, apply);
+    ImageRecord image = begun.get();
+    ApplyProgress applying = image.applying().get();
+    DiffList chain =
+        BranchResolver.pendingApplyDiffs(now, image, archive.diffStores().diffStore(volume));
     long chainBytes = chain.bytes();
     Instant lastBackup =
         chain
-            .compared()
-            .lasts()
-            .map(kept -> kept.end().time())
-            .reduce(image.lastBackup(), (_, later) -> later);
-    KeptDiff last = chain.getLast();
+            .fromHashBackups()
+            .lastOfEachSpan()
+            .map(storedDiff -> storedDiff.end().time())
+            .reduce(image.lastBackupTime(), (_, later) -> later);
+    StoredDiff last = chain.getLast();
     long storedBytes = rewrite(operation, image, chain);
-    Image folded = folded(image, applying, last, storedBytes, lastBackup);
-    long freed = chainBytes + droppedBytes(now, folded);
-    return new Conclusion<>(
+    ImageRecord applied = appliedImage(image, applying, last, storedBytes, lastBackup);
+    long freed = chainBytes + droppedBytes(now, applied);
+    return new Completion<>(
         new WorkResult.Applied(
             applying.to().gid(),
             applying.diffs(),
             applying.pointsDestroyed(),
             freed,
-            operation.seconds()),
-        before -> before.with(left(before, folded)),
-        () -> at.histories().tidy(volume));
+            operation.elapsedSeconds()),
+        before -> before.withLedger(remainingImages(before, applied)),
+        () -> archive.diffStores().cleanUp(volume));
   }
 
-  private long rewrite(RunningOperation operation, Image image, Diffs chain)
-      throws RefusedException, IOException, InterruptedException {
+  private long rewrite(RunningOperation operation, ImageRecord image, DiffList chain)
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    Applying applying = image.applying().orElseThrow();
+    ApplyProgress applying = image.applying().orElseThrow();
     DiffStore.Pin pin =
-        at.histories()
-            .of(volume)
+        archive
+            .diffStores()
+            .diffStore(volume)
             .pin(chain)
             .orElseThrow(() ->
                 new IOException("the diffs of %s changed during the operation".formatted(volume)));
-    try (DiffLayer layer = DiffLayer.openFromDiffs(pin, chain, at.histories().memory());
+    try (DiffLayer layer = DiffLayer.openFromDiffs(pin, chain, archive.diffStores().chainCache());
         ImageFiles files =
             ImageFiles.open(
-                at.store().directory(volume).relief(),
+                archive.store().directory(volume).withReserveAccess(),
                 image.serial(),
                 image.point().sizeBytes(),
                 applying.sizeBytes())) {
-      ImageNote.write(at.store().directory(volume), image);
-      at.points().open().rewriting(volume, image.serial());
-      return new ApplyRun(
-              at.parts(),
+      ImageNoteFile.write(archive.store().directory(volume), image);
+      archive.points().open().markRewritten(volume, image.serial());
+      return new InPlaceApplier(
+              archive.context(),
               image,
               files,
               layer,
-              (done, begun) -> at.store().update(volume, before -> at(before, image, done, begun)))
+              (done, begun) ->
+                  archive.store().update(volume, before -> archive(before, image, done, begun)))
           .run(operation);
     } catch (CorruptImageException | DamagedDiffException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "the changes to apply are damaged")
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.CORRUPT, "the changes to apply are damaged")
               .attempted("apply diffs up to gid %d of %s".formatted(applying.to().gid(), volume))
               .found(e.getMessage())
               .next("take a full backup now, then apply diffs up to a point from that backup"));
     }
   }
 
-  private static ArchiveVolume at(ArchiveVolume before, Image image, long done, long begun) {
-    return before.with(
+  private static ArchiveVolume archive(
+      ArchiveVolume before, ImageRecord image, long done, long begun) {
+    return before.withLedger(
         before.images().stream()
             .map(one ->
                 one.serial() == image.serial()
-                    ? one.with(one.applying().map(applying -> applying.at(done, begun)))
+                    ? one.with(one.applying().map(applying -> applying.withProgress(done, begun)))
                     : one)
             .toList());
   }
 
-  private static Image folded(
-      Image image, Applying applying, KeptDiff last, long storedBytes, Instant lastBackup) {
-    return new Image(
+  private static ImageRecord appliedImage(
+      ImageRecord image,
+      ApplyProgress applying,
+      StoredDiff last,
+      long storedBytes,
+      Instant lastBackup) {
+    return new ImageRecord(
         image.serial(),
         image.operation(),
         new Point(
@@ -230,24 +243,24 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
             applying.sizeBytes(),
             storedBytes,
             last.proof()),
-        new Generations(last.session(), applying.to(), applying.to()),
+        new CutRange(last.session(), applying.to(), applying.to()),
         Optional.empty(),
         Optional.empty(),
         Optional.of(lastBackup));
   }
 
   /** The remaining images: the changed one and all later ones. */
-  private static List<Image> left(ArchiveVolume before, Image folded) {
-    List<Image> left = new ArrayList<>();
-    for (Image image : before.images()) {
-      if (image.serial() == folded.serial()) left.add(folded);
-      else if (image.point().gid() > folded.point().gid()) left.add(image);
+  private static List<ImageRecord> remainingImages(ArchiveVolume before, ImageRecord applied) {
+    List<ImageRecord> left = new ArrayList<>();
+    for (ImageRecord image : before.images()) {
+      if (image.serial() == applied.serial()) left.add(applied);
+      else if (image.point().gid() > applied.point().gid()) left.add(image);
     }
     return left;
   }
 
-  private static long droppedBytes(ArchiveVolume now, Image folded) {
-    List<Image> left = left(now, folded);
+  private static long droppedBytes(ArchiveVolume now, ImageRecord applied) {
+    List<ImageRecord> left = remainingImages(now, applied);
     return now.images().stream()
         .filter(image -> left.stream().noneMatch(one -> one.serial() == image.serial()))
         .mapToLong(image -> image.point().storedBytes())
@@ -255,33 +268,33 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
   }
 
   /** The image already represents the target point, so only older images are deleted. */
-  private Conclusion<ArchiveVolume> nothingToFold(RunningOperation operation, Work.Apply apply)
+  private Completion<ArchiveVolume> nothingToApply(RunningOperation operation, Work.Apply apply)
       throws IOException {
     String volume = operation.volume();
-    ArchiveVolume now = at.store().get(volume);
-    RestorablePoints restorables = at.points().of(now);
-    Point target = restorables.leadingOnUpTo(apply.gid()).orElseThrow();
-    Image image = restorables.recipe(target.gid()).orElseThrow().image();
-    return new Conclusion<>(
+    ArchiveVolume now = archive.store().get(volume);
+    RestorablePoints restorables = archive.points().restorablePoints(now);
+    Point target = restorables.newestAncestorUpTo(apply.gid()).orElseThrow();
+    ImageRecord image = restorables.recipe(target.gid()).orElseThrow().image();
+    return new Completion<>(
         new WorkResult.Applied(
             target.gid(),
             0,
-            restorables.before(target.gid()),
+            restorables.countBefore(target.gid()),
             droppedBytes(now, image),
-            operation.seconds()),
+            operation.elapsedSeconds()),
         before -> {
           // Check the holds again. Nothing has recorded the loss of these points yet, so a hold may
           // have been taken since the operation was admitted.
-          admission.requireFree(before, gid -> gid < target.gid());
-          return before.with(left(before, image));
+          validator.requireStillNotHeld(before, gid -> gid < target.gid());
+          return before.withLedger(remainingImages(before, image));
         },
-        () -> at.histories().tidy(volume));
+        () -> archive.diffStores().cleanUp(volume));
   }
 
   /** If the apply has not written any data yet, no point is lost. */
   @Override
-  public ArchiveVolume givenUp(ArchiveVolume before, LedgerEntry entry, Work.Apply apply) {
-    return before.with(
+  public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, Work.Apply apply) {
+    return before.withLedger(
         before.images().stream()
             .map(image -> image.with(image.applying().filter(one -> one.begunBytes() > 0)))
             .toList());

@@ -18,18 +18,20 @@ import java.util.function.LongPredicate;
  */
 record FormerPolicy(Optional<RetentionPolicy> policy, Instant until) {
   /** The replaced policies that are still in effect, newest first. */
-  static List<FormerPolicy> of(ArchiveVolume volume, Instant now) {
-    return volume.policies().waiting(now).stream()
+  static List<FormerPolicy> inGracePeriod(ArchiveVolume volume, Instant now) {
+    return volume.policies().inGracePeriod(now).stream()
         .map(one -> new FormerPolicy(one.policy(), one.until()))
         .toList();
   }
 
   /** Returns a function that says why this policy keeps a given point. */
-  Function<Point, Optional<String>> keeping(List<Point> points, LongPredicate held) {
+  Function<Point, Optional<String>> keepReasons(List<Point> points, LongPredicate held) {
     Optional<String> reason = Optional.of("the previous policy, until " + until);
-    Optional<Retention> retention =
-        policy.map(retentionPolicy -> new Retention(retentionPolicy, points, held));
+    Optional<RetentionEvaluator> retention =
+        policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, points, held));
     return point ->
-        retention.isEmpty() || retention.get().decide(point).stays() ? reason : Optional.empty();
+        retention.isEmpty() || retention.get().decide(point).isRetained()
+            ? reason
+            : Optional.empty();
   }
 }

@@ -1,25 +1,25 @@
 package io.backstay.archive.retention;
 
+import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.Diffs;
-import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.points.ArchiveParts;
-import io.backstay.archive.points.Branches;
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.BranchResolver;
 import io.backstay.diff.DiffDraft;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.NoSpaceException;
-import io.backstay.volume.OperationRole.Conclusion;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
 import io.backstay.volume.RunningOperation;
-import io.backstay.volume.Task;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Command;
 import java.io.IOException;
@@ -35,55 +35,56 @@ import java.util.function.LongPredicate;
  * snapshots and held points. Each step is self-contained, so an interrupted merge leaves a valid
  * chain.
  */
-public record MergeWork(ArchiveParts at, RemovalCheck admission)
-    implements Task<ArchiveVolume, Work.Merge> {
+public record MergeWork(ArchiveContext archive, RemovalValidator validator)
+    implements OperationTask<ArchiveVolume, Work.Merge> {
   /** The refusal code if there is no space to merge. The oldest points can still be removed. */
-  static final RefusalCode NO_ROOM = RefusalCode.TOO_SMALL;
+  static final ErrorCode NO_SPACE = ErrorCode.TOO_SMALL;
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Merge merge)
-      throws RefusedException, IOException {
-    int destroyed = destroyed(before, merge);
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Merge merge)
+      throws BackstayException, IOException {
+    int destroyed = destroyedCount(before, merge);
     return destroyed == 0
         ? before
-        : admission.using(
+        : validator.consumeGrant(
             before, start, "merge", "%d-%d".formatted(merge.fromGid(), merge.toGid()));
   }
 
-  private int destroyed(ArchiveVolume volume, Work.Merge merge) throws IOException {
+  private int destroyedCount(ArchiveVolume volume, Work.Merge merge) throws IOException {
     int destroyed = 0;
-    for (RemovalDecision fate : fates(volume, merge)) if (!fate.stays()) destroyed++;
+    for (RemovalDecision decision : decisions(volume, merge))
+      if (!decision.isRetained()) destroyed++;
     return destroyed;
   }
 
   /** The effect of the merge on the points between the two gids. */
-  public Iterable<RemovalDecision> fates(ArchiveVolume volume, Work.Merge merge)
+  public Iterable<RemovalDecision> decisions(ArchiveVolume volume, Work.Merge merge)
       throws IOException {
-    Diffs chain = chain(volume, merge);
-    LongPredicate stays = stays(volume);
-    LongPredicate held = admission.held(volume);
-    return Fates.of(
-        at.points().of(volume).between(merge.fromGid() + 1, merge.toGid() - 1),
+    DiffList chain = chain(volume, merge);
+    LongPredicate isRetained = retainedGids(volume);
+    LongPredicate held = validator.heldError(volume);
+    return RemovalDecisions.of(
+        archive.points().restorablePoints(volume).between(merge.fromGid() + 1, merge.toGid() - 1),
         point ->
-            Locks.explained(
+            RetentionLocker.annotateDecision(
                 volume,
                 RemovalDecision.of(
                     point,
-                    isForgotten(point.gid(), chain, stays)
+                    isRemoved(point.gid(), chain, isRetained)
                         ? List.of()
                         : List.of(reason(point, held.test(point.gid()))))));
   }
 
-  private static boolean isForgotten(long gid, Diffs chain, LongPredicate stays) {
-    int next = chain.endingUpTo(gid);
+  private static boolean isRemoved(long gid, DiffList chain, LongPredicate isRetained) {
+    int next = chain.countEndingUpTo(gid);
     return next > 0
         && next < chain.size()
         && chain.get(next).fromGid() == gid
-        && MergePlan.joins(chain.get(next - 1).diff(), chain.get(next), stays);
+        && MergePlanner.canMerge(chain.get(next - 1).diff(), chain.get(next), isRetained);
   }
 
   private static String reason(Point point, boolean held) {
-    if (held) return Retention.HELD;
+    if (held) return RetentionEvaluator.HELD;
     return point.explicit()
         ? point.label().map("snapshot '%s'"::formatted).orElse("created on request")
         : RequiredPoints.REASON;
@@ -93,87 +94,91 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
    * The diffs between the two gids. They come from the chain of the oldest image in that range,
    * which has the most diffs.
    */
-  private Diffs chain(ArchiveVolume volume, Work.Merge merge) throws IOException {
+  private DiffList chain(ArchiveVolume volume, Work.Merge merge) throws IOException {
     return chains(volume, merge.fromGid(), merge.toGid()).stream()
-        .max(Comparator.comparingInt(Diffs::size))
-        .orElse(Diffs.NONE);
+        .max(Comparator.comparingInt(DiffList::size))
+        .orElse(DiffList.NONE);
   }
 
-  private List<Diffs> chains(ArchiveVolume volume, long fromGid, long toGid) throws IOException {
-    return at.points().of(volume).chains().stream()
+  private List<DiffList> chains(ArchiveVolume volume, long fromGid, long toGid) throws IOException {
+    return archive.points().restorablePoints(volume).chains().stream()
         .map(chain -> chain.diffs().within(fromGid, toGid))
         .toList();
   }
 
   /** Points that must be kept: held points and the starting points of hash backups (rule H1). */
-  public LongPredicate stays(ArchiveVolume volume) throws IOException {
-    Set<Long> hashBackupGids = Branches.hashBackupGids(volume, at.histories().of(volume.volume()));
-    return admission.held(volume).or(hashBackupGids::contains);
+  public LongPredicate retainedGids(ArchiveVolume volume) throws IOException {
+    Set<Long> hashBackupGids =
+        BranchResolver.hashBackupGids(volume, archive.diffStores().diffStore(volume.volume()));
+    return validator.heldError(volume).or(hashBackupGids::contains);
   }
 
   @Override
-  public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Work.Merge merge)
-      throws RefusedException, IOException, InterruptedException {
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Merge merge)
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    ArchiveVolume first = at.store().get(volume);
-    Diffs before = chain(first, merge);
+    ArchiveVolume first = archive.store().get(volume);
+    DiffList before = chain(first, merge);
     long bytesBefore = before.bytes();
-    int destroyed = destroyed(first, merge);
+    int destroyed = destroyedCount(first, merge);
     operation.step("merging", bytesBefore);
-    operation.beginAt(0);
-    fold(operation, now -> List.of(chain(now, merge)), _ -> false);
-    Diffs after = chain(at.store().get(volume), merge);
-    return new Conclusion<>(
+    operation.beginAttemptAt(0);
+    mergeChains(operation, now -> List.of(chain(now, merge)), _ -> false);
+    DiffList after = chain(archive.store().get(volume), merge);
+    return new Completion<>(
         new WorkResult.Merged(
             before.size(),
             after.size(),
             bytesBefore,
             after.bytes(),
             destroyed,
-            operation.seconds()),
+            operation.elapsedSeconds()),
         volumeNow -> volumeNow);
   }
 
-  private interface Chains {
-    List<Diffs> of(ArchiveVolume now) throws IOException;
+  private interface ChainProvider {
+    List<DiffList> chains(ArchiveVolume now) throws IOException;
   }
 
   /** Merges diffs in all chains, removing every intermediate point that need not be kept. */
-  void fold(RunningOperation operation, long fromGid, long toGid, LongPredicate alsoStays)
-      throws RefusedException, IOException, InterruptedException {
-    fold(operation, now -> chains(now, fromGid, toGid), alsoStays);
+  void mergeChains(
+      RunningOperation operation, long fromGid, long toGid, LongPredicate isAlsoRetained)
+      throws BackstayException, IOException, InterruptedException {
+    mergeChains(operation, now -> chains(now, fromGid, toGid), isAlsoRetained);
   }
 
   /** Each round traverses each chain once, and merges up to 64 diffs into one at each step. */
-  private void fold(RunningOperation operation, Chains chains, LongPredicate alsoStays)
-      throws RefusedException, IOException, InterruptedException {
+  private void mergeChains(
+      RunningOperation operation, ChainProvider chains, LongPredicate isAlsoRetained)
+      throws BackstayException, IOException, InterruptedException {
     long done = 0;
     for (boolean merged = true; merged; ) {
       merged = false;
       long doneGid = -1;
       for (int number = 0; ; ) {
-        ArchiveVolume now = at.store().get(operation.volume());
-        List<Diffs> all = chains.of(now);
+        ArchiveVolume now = archive.store().get(operation.volume());
+        List<DiffList> all = chains.chains(now);
         if (number >= all.size()) break;
-        Diffs chain = all.get(number);
-        Optional<List<KeptDiff>> step =
-            MergePlan.next(chain, chain.endingUpTo(doneGid), stays(now).or(alsoStays));
+        DiffList chain = all.get(number);
+        Optional<List<StoredDiff>> step =
+            MergePlanner.nextGroup(
+                chain, chain.countEndingUpTo(doneGid), retainedGids(now).or(isAlsoRetained));
         if (step.isEmpty()) {
           number++;
           doneGid = -1;
           continue;
         }
-        mergeOne(operation, step.get());
+        mergeGroup(operation, step.get());
         merged = true;
         doneGid = step.get().getLast().toGid();
         done += bytes(step.get());
-        operation.durable(done);
+        operation.onDurable(done);
       }
     }
   }
 
-  private static long bytes(List<KeptDiff> diffs) {
-    return diffs.stream().mapToLong(KeptDiff::fileBytes).sum();
+  private static long bytes(List<StoredDiff> diffs) {
+    return diffs.stream().mapToLong(StoredDiff::fileBytes).sum();
   }
 
   /**
@@ -182,41 +187,41 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
    * and contain the same data. The transaction that deletes the old diffs checks that no point
    * between them is held (rule X10). Readers that start later no longer see these points.
    */
-  DiffSidecar mergeOne(RunningOperation operation, List<KeptDiff> step)
-      throws RefusedException, IOException, InterruptedException {
+  DiffSidecar mergeGroup(RunningOperation operation, List<StoredDiff> step)
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    at.parts().requireRedundancy();
+    archive.context().requireRedundancy();
     try {
-      return merging(volume)
+      return merger(volume)
           .merge(
               step,
               operation,
               (draft, sidecar) -> {
-                at.store().change(volume, now -> replace(now, step, draft, sidecar));
+                archive.store().change(volume, now -> replace(now, step, draft, sidecar));
                 return sidecar;
               });
     } catch (NoSpaceException e) {
-      throw noRoom(volume, step, e);
+      throw noSpaceError(volume, step, e);
     }
   }
 
   private ArchiveVolume replace(
-      ArchiveVolume now, List<KeptDiff> step, DiffDraft draft, DiffSidecar sidecar)
-      throws RefusedException, IOException {
-    DiffStore diffs = at.histories().of(now.volume());
-    List<Long> forgotten = MergePlan.forgotten(step);
-    admission.requireFree(now, forgotten::contains);
-    if (!Collections.disjoint(Branches.hashBackupGids(now, diffs), forgotten))
+      ArchiveVolume now, List<StoredDiff> step, DiffDraft draft, DiffSidecar sidecar)
+      throws BackstayException, IOException {
+    DiffStore diffs = archive.diffStores().diffStore(now.volume());
+    List<Long> removed = MergePlanner.removedGids(step);
+    validator.requireStillNotHeld(now, removed::contains);
+    if (!Collections.disjoint(BranchResolver.hashBackupGids(now, diffs), removed))
       throw new IOException("a hash backup now starts from a point between these diffs");
     diffs.replace(step, draft, sidecar);
     return now;
   }
 
   /** Not retried: retrying would keep the volume locked, so nothing else could free space. */
-  private static RefusedException noRoom(
-      String volume, List<KeptDiff> step, NoSpaceException found) {
-    return new RefusedException(
-        Refusal.of(NO_ROOM, "the archive does not have enough space to merge two diffs")
+  private static BackstayException noSpaceError(
+      String volume, List<StoredDiff> step, NoSpaceException found) {
+    return new BackstayException(
+        ErrorInfo.of(NO_SPACE, "the archive does not have enough space to merge two diffs")
             .attempted("remove points of " + volume)
             .found(found.getMessage())
             .next(
@@ -225,14 +230,16 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
   }
 
   /** The merger uses the compression set in the volume's record. */
-  public DiffMerging merging(String volume) throws IOException {
+  public StoredDiffMerger merger(String volume) throws IOException {
     Compression compression =
-        at.store()
+        archive
+            .store()
             .get(volume)
             .record()
             .flatMap(record -> record.shipping())
-            .map(Shipping::compression)
+            .map(ShippingSettings::compression)
             .orElse(Compression.DEFAULT);
-    return new DiffMerging(at.histories().of(volume), compression, at.parts().pool());
+    return new StoredDiffMerger(
+        archive.diffStores().diffStore(volume), compression, archive.context().bufferPool());
   }
 }

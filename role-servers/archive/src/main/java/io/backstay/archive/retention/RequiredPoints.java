@@ -28,9 +28,9 @@ final class RequiredPoints {
       ArchiveVolume volume,
       RestorablePoints restorables,
       Collection<Long> hashBackupGids,
-      Verdicts wanted) {
-    if (wanted.staying() == 0) return Set.of();
-    Optional<Long> oldest = restorables.leadingOnUpTo(wanted.oldestStaying()).map(Point::gid);
+      RetainedGids wanted) {
+    if (wanted.retainedCount() == 0) return Set.of();
+    Optional<Long> oldest = restorables.newestAncestorUpTo(wanted.oldestRetained()).map(Point::gid);
     if (oldest.isEmpty()) return Set.of();
     Set<Long> all = new HashSet<>(hashBackupGids);
     if (volume.isLogged()) {
@@ -38,7 +38,7 @@ final class RequiredPoints {
       for (ImageChain chain : restorables.chains()) chain.lastPointGid().ifPresent(all::add);
     }
     all.removeIf(gid -> gid < oldest.get());
-    Set<Long> images = restorables.images(gid -> wanted.stays(gid) || all.contains(gid));
+    Set<Long> images = restorables.imageSerials(gid -> wanted.isRetained(gid) || all.contains(gid));
     volume.images().stream()
         .filter(image -> image.base().snap().isClean() && images.contains(image.serial()))
         .map(image -> image.point().gid())

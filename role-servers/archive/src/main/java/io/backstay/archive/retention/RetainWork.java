@@ -2,27 +2,27 @@ package io.backstay.archive.retention;
 
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.points.Branches;
-import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.BranchResolver;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.archive.points.RestorablePoints;
-import io.backstay.archive.points.Rewrite;
-import io.backstay.archive.points.VolumeHistories;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.server.DestroyCheck;
-import io.backstay.server.RoleParts;
-import io.backstay.volume.Deletion;
-import io.backstay.volume.OperationRole.Conclusion;
+import io.backstay.server.DestroyAuthoriser;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.DeletionMarker;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
 import io.backstay.volume.RunningOperation;
-import io.backstay.volume.Task;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -43,15 +43,15 @@ import java.util.function.LongPredicate;
  * afresh.
  */
 public record RetainWork(
-    RoleParts parts,
-    VolumeStore<ArchiveVolume> store,
-    VolumeHistories histories,
-    PointImages points,
-    RemovalCheck admission,
-    MergeWork merges,
-    ApplyWork applies,
-    Locks locks)
-    implements Task<ArchiveVolume, Work.Retain> {
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points,
+    RemovalValidator validator,
+    MergeWork mergeWork,
+    ApplyWork applyWork,
+    RetentionLocker locks)
+    implements OperationTask<ArchiveVolume, Work.Retain> {
   private static final List<String> NO_POLICY = List.of("no retention policy is set");
   private static final List<String> DELETED = List.of("deleted, but can still be undeleted");
 
@@ -64,45 +64,52 @@ public record RetainWork(
    * @param policy empty to remove only points that an operator deleted
    * @param former replaced policies that still apply
    */
-  private Function<Point, RemovalDecision> judge(
+  private Function<Point, RemovalDecision> decider(
       ArchiveVolume before,
       RestorablePoints restorables,
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    ArchiveVolume volume = locks.noted(before);
-    Function<Point, RemovalDecision> wanted = wanted(volume, restorables.points(), policy, former);
-    Optional<Rewrite> rewrite = points.rewrite(volume);
-    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::keeping);
-    Set<Long> hashBackupGids = Branches.hashBackupGids(volume, histories.of(volume.volume()));
-    Verdicts verdicts = new Verdicts(Fates.of(restorables.withDeleted(), wanted));
-    Set<Long> junctions = RequiredPoints.of(volume, restorables, hashBackupGids, verdicts);
+    ArchiveVolume volume = locks.applyLocks(before);
+    Function<Point, RemovalDecision> wanted =
+        policyDecider(volume, restorables.points(), policy, former);
+    Optional<RansomwareAlert> rewrite = points.ransomwareAlert(volume);
+    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::protect);
+    Set<Long> hashBackupGids =
+        BranchResolver.hashBackupGids(volume, diffStores.diffStore(volume.volume()));
+    RetainedGids retainedGids =
+        new RetainedGids(RemovalDecisions.of(restorables.withDeleted(), wanted));
+    Set<Long> junctions = RequiredPoints.of(volume, restorables, hashBackupGids, retainedGids);
     return wanted
-        .andThen(fate -> fate.stays() || !junctions.contains(fate.gid()) ? fate : junction(fate))
-        .andThen(fate -> Locks.explained(volume, fate));
+        .andThen(decision ->
+            decision.isRetained() || !junctions.contains(decision.gid())
+                ? decision
+                : junction(decision))
+        .andThen(decision -> RetentionLocker.annotateDecision(volume, decision));
   }
 
   /** What the policies alone decide, regardless of whether the points can actually be removed. */
-  private Function<Point, RemovalDecision> wanted(
+  private Function<Point, RemovalDecision> policyDecider(
       ArchiveVolume volume,
       List<Point> seen,
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    LongPredicate held = admission.held(volume);
-    Optional<Retention> retention =
-        policy.map(retentionPolicy -> new Retention(retentionPolicy, seen, held));
+    LongPredicate held = validator.heldError(volume);
+    Optional<RetentionEvaluator> retention =
+        policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
-    for (FormerPolicy one : former) others.add(one.keeping(seen, held));
-    for (ArchiveVolume disk : MachineMoments.others(volume, store.all())) {
+    for (FormerPolicy one : former) others.add(one.keepReasons(seen, held));
+    for (ArchiveVolume disk : VmBackupRetention.siblingDisks(volume, store.all())) {
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
       List<RetentionPolicy> all = new ArrayList<>(retentionPolicy.stream().toList());
-      former(disk).forEach(one -> one.policy().ifPresent(all::add));
+      formerPolicies(disk).forEach(one -> one.policy().ifPresent(all::add));
       for (RetentionPolicy one : all)
         others.add(
-            MachineMoments.keeping(
+            VmBackupRetention.keepReasons(
                 disk.volume(),
-                Retention.decide(one, points.of(disk).points(), admission.held(disk))));
+                RetentionEvaluator.decide(
+                    one, points.restorablePoints(disk).points(), validator.heldError(disk))));
     }
     return point -> {
       // Policies ignore points that an operator deleted. Such points are removed when their grace
@@ -111,50 +118,53 @@ public record RetainWork(
       if (volume.deletedPoints().containsKey(point.gid()))
         return RemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of());
       if (retention.isEmpty()) return RemovalDecision.of(point, NO_POLICY);
-      RemovalDecision fate = retention.get().decide(point);
-      for (int i = 0; i < others.size() && !fate.stays(); i++)
-        fate =
+      RemovalDecision decision = retention.get().decide(point);
+      for (int i = 0; i < others.size() && !decision.isRetained(); i++)
+        decision =
             RemovalDecision.of(point, others.get(i).apply(point).map(List::of).orElse(List.of()));
-      return fate;
+      return decision;
     };
   }
 
-  private static RemovalDecision junction(RemovalDecision fate) {
+  private static RemovalDecision junction(RemovalDecision decision) {
     return new RemovalDecision(
-        fate.gid(), fate.time(), fate.label(), List.of(RequiredPoints.REASON));
+        decision.gid(), decision.time(), decision.label(), List.of(RequiredPoints.REASON));
   }
 
   /** Shows the effect of a policy, without changing anything. */
-  public Reply.Fates plan(Command.PlanRetention plan) throws IOException {
+  public Reply.RemovalDecisionList plan(Command.PlanRetention plan) throws IOException {
     ArchiveVolume volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
-    if (policy.isEmpty()) return new Reply.Fates(RemovalSummary.NONE);
+    if (policy.isEmpty()) return new Reply.RemovalDecisionList(RemovalSummary.NONE);
     // When previewing a proposed policy, show only what that policy itself keeps.
-    List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : former(volume);
-    RestorablePoints restorables = points.of(volume);
-    return Reply.Fates.from(
-        plan.fromGid(), Fates.of(restorables.points(), judge(volume, restorables, policy, former)));
+    List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : formerPolicies(volume);
+    RestorablePoints restorables = points.restorablePoints(volume);
+    return Reply.RemovalDecisionList.from(
+        plan.fromGid(),
+        RemovalDecisions.of(restorables.points(), decider(volume, restorables, policy, former)));
   }
 
   /** The metadata as it would be with the plan's policies. The result is not stored. */
   private ArchiveVolume asPlanned(Command.PlanRetention plan) {
     ArchiveVolume volume = store.get(plan.volume());
-    if (plan.policy().isPresent()) return volume.keeping(plan.policy(), parts.time().now());
-    return plan.shared().map(value -> volume.sharing(value, parts.time().now())).orElse(volume);
+    if (plan.policy().isPresent()) return volume.withPolicy(plan.policy(), context.env().now());
+    return plan.shared()
+        .map(value -> volume.withSharedPolicy(value, context.env().now()))
+        .orElse(volume);
   }
 
-  private List<FormerPolicy> former(ArchiveVolume volume) {
-    return FormerPolicy.of(volume, parts.time().now());
+  private List<FormerPolicy> formerPolicies(ArchiveVolume volume) {
+    return FormerPolicy.inGracePeriod(volume, context.env().now());
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Retain retain)
-      throws RefusedException {
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Retain retain)
+      throws BackstayException {
     Optional<RetentionPolicy> policy = policy(before, retain);
-    if (policy.isPresent()) return before.sharing(policy.get(), parts.time().now());
+    if (policy.isPresent()) return before.withSharedPolicy(policy.get(), context.env().now());
     if (!before.deletedPoints().isEmpty()) return before;
-    throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the archive has no retention policy for the volume")
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "the archive has no retention policy for the volume")
             .attempted("remove old points of " + start.volume())
             .found("all points stay")
             .next("backstay retention set %s --keep-daily 14".formatted(start.volume())));
@@ -162,97 +172,103 @@ public record RetainWork(
 
   /** The volume's own policy has priority over a shared one. */
   private Optional<RetentionPolicy> policy(ArchiveVolume volume, Work.Retain retain)
-      throws RefusedException {
+      throws BackstayException {
     if (volume.retention().isPresent() || retain.shared().isEmpty()) return volume.retention();
-    return Optional.of(parts.grants().checkShared(retain.shared().get(), volume.volume()));
+    return Optional.of(
+        context.grantVerifier().verifyRetentionPolicy(retain.shared().get(), volume.volume()));
   }
 
   @Override
-  public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Work.Retain retain)
-      throws RefusedException, IOException, InterruptedException {
-    new DestroyCheck(parts.servers())
-        .requireExpiry(operation.volume(), operation.operation(), parts.time().now());
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Retain retain)
+      throws BackstayException, IOException, InterruptedException {
+    new DestroyAuthoriser(context.servers())
+        .authoriseExpiry(operation.volume(), operation.operationId(), context.env().now());
     ArchiveVolume volume = store.get(operation.volume());
-    RestorablePoints restorables = points.of(volume);
-    Verdicts fates =
-        new Verdicts(
-            Fates.of(
+    RestorablePoints restorables = points.restorablePoints(volume);
+    RetainedGids decisions =
+        new RetainedGids(
+            RemovalDecisions.of(
                 restorables.withDeleted(),
-                judge(volume, restorables, policy(volume, retain), former(volume))));
-    int staying = fates.staying();
-    int gone = fates.going();
-    operation.step("removing %d of %d points".formatted(gone, staying + gone), 0);
-    operation.beginAt(0);
-    WorkResult.Retained result = new WorkResult.Retained(staying, gone, operation.seconds());
-    if (gone == 0) return new Conclusion<>(result, this::withoutRemoved);
-    Conclusion<ArchiveVolume> done = fold(operation, restorables, fates, result);
-    return new Conclusion<>(
-        done.result(), before -> withoutRemoved(done.effect().on(before)), done.cleanup());
+                decider(volume, restorables, policy(volume, retain), formerPolicies(volume))));
+    int retained = decisions.retainedCount();
+    int gone = decisions.removedCount();
+    operation.step("removing %d of %d points".formatted(gone, retained + gone), 0);
+    operation.beginAttemptAt(0);
+    WorkResult.Retained result =
+        new WorkResult.Retained(retained, gone, operation.elapsedSeconds());
+    if (gone == 0) return new Completion<>(result, this::withoutRemoved);
+    Completion<ArchiveVolume> done = removePoints(operation, restorables, decisions, result);
+    return new Completion<>(
+        done.result(), before -> withoutRemoved(done.effect().apply(before)), done.cleanup());
   }
 
   /** Forgets deleted points whose data is gone. */
   private ArchiveVolume withoutRemoved(ArchiveVolume before) throws IOException {
     if (before.deletedPoints().isEmpty()) return before;
-    Map<Long, Deletion> left = new TreeMap<>();
-    RestorablePoints restorables = points.of(before);
+    Map<Long, DeletionMarker> left = new TreeMap<>();
+    RestorablePoints restorables = points.restorablePoints(before);
     before
         .deletedPoints()
         .forEach((gid, deletion) -> {
-          if (restorables.image(gid).isEmpty()) return;
-          boolean isOver = parts.holdClock().isOver(deletion.until());
-          left.put(gid, isOver ? deletion.until(parts.holdClock().now().plus(LATER)) : deletion);
+          if (restorables.imageSerial(gid).isEmpty()) return;
+          boolean isOver = context.holdClock().isExpired(deletion.until());
+          left.put(gid, isOver ? deletion.until(context.holdClock().now().plus(LATER)) : deletion);
         });
     return before.withDeletedPoints(left);
   }
 
-  private Conclusion<ArchiveVolume> fold(
+  private Completion<ArchiveVolume> removePoints(
       RunningOperation operation,
       RestorablePoints decided,
-      Verdicts fates,
+      RetainedGids decisions,
       WorkResult.Retained result)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    DiffStore diffs = histories.of(volume);
+    DiffStore diffs = diffStores.diffStore(volume);
     // Unlabelled snapshots are marked as kept, but the policy may still remove them.
-    diffs.allowMerging(gid -> fates.goes(gid) && decided.image(gid).isPresent());
-    long newest = fates.newest();
-    long oldest = fates.oldestStaying();
+    diffs.allowMerging(gid -> decisions.isRemoved(gid) && decided.imageSerial(gid).isPresent());
+    long newest = decisions.newest();
+    long oldest = decisions.oldestRetained();
     if (oldest < newest)
       try {
-        merges.fold(operation, oldest, newest, fates::stays);
-      } catch (RefusedException e) {
-        if (e.refusal().code() != MergeWork.NO_ROOM) throw e;
-        return makeRoom(operation, fates, e);
+        mergeWork.mergeChains(operation, oldest, newest, decisions::isRetained);
+      } catch (BackstayException e) {
+        if (e.error().code() != MergeWork.NO_SPACE) throw e;
+        return reclaimSpace(operation, decisions, e);
       }
     // Only plain volumes have dead ends to delete: in a log, each point leads to the next.
     if (!store.get(volume).isLogged())
-      for (Point point : points.of(volume).withDeleted().reversed())
-        if (fates.goes(point.gid())) forgetEnd(volume, point.gid());
-    if (fates.goingFirst() == 0)
-      return new Conclusion<>(
-          result, before -> withoutUnneeded(before, fates), () -> histories.tidy(volume));
-    Conclusion<ArchiveVolume> applied = apply(operation, oldest);
-    return new Conclusion<>(
-        result, before -> withoutUnneeded(applied.effect().on(before), fates), applied.cleanup());
+      for (Point point : points.restorablePoints(volume).withDeleted().reversed())
+        if (decisions.isRemoved(point.gid())) deleteChainTail(volume, point.gid());
+    if (decisions.leadingRemovedCount() == 0)
+      return new Completion<>(
+          result, before -> withoutUnneeded(before, decisions), () -> diffStores.cleanUp(volume));
+    Completion<ArchiveVolume> applied = apply(operation, oldest);
+    return new Completion<>(
+        result,
+        before -> withoutUnneeded(applied.effect().apply(before), decisions),
+        applied.cleanup());
   }
 
-  private Conclusion<ArchiveVolume> apply(RunningOperation operation, long oldest)
-      throws RefusedException, IOException, InterruptedException {
-    store.change(operation.volume(), before -> applies.begin(before, oldest));
-    return applies.attempt(operation, new Work.Apply(oldest, Optional.empty()));
+  private Completion<ArchiveVolume> apply(RunningOperation operation, long oldest)
+      throws BackstayException, IOException, InterruptedException {
+    store.change(operation.volume(), before -> applyWork.begin(before, oldest));
+    return applyWork.attempt(operation, new Work.Apply(oldest, Optional.empty()));
   }
 
   /** If the disk is full, removes the oldest points first. Merging is left to the next run. */
-  private Conclusion<ArchiveVolume> makeRoom(
-      RunningOperation operation, Verdicts fates, RefusedException full)
-      throws RefusedException, IOException, InterruptedException {
-    long oldest = fates.oldestStaying();
-    int before = fates.goingFirst();
+  private Completion<ArchiveVolume> reclaimSpace(
+      RunningOperation operation, RetainedGids decisions, BackstayException full)
+      throws BackstayException, IOException, InterruptedException {
+    long oldest = decisions.oldestRetained();
+    int before = decisions.leadingRemovedCount();
     if (before == 0) throw full;
-    Conclusion<ArchiveVolume> applied = apply(operation, oldest);
-    return new Conclusion<>(
+    Completion<ArchiveVolume> applied = apply(operation, oldest);
+    return new Completion<>(
         new WorkResult.Retained(
-            fates.staying() + fates.going() - before, before, operation.seconds()),
+            decisions.retainedCount() + decisions.removedCount() - before,
+            before,
+            operation.elapsedSeconds()),
         applied.effect(),
         applied.cleanup());
   }
@@ -261,25 +277,30 @@ public record RetainWork(
    * After a full backup of a plain volume, the old chain is a dead end. Its last point has no
    * successor to merge with, so its diff is deleted.
    */
-  private void forgetEnd(String volume, long gid) throws RefusedException, IOException {
-    DiffStore diffs = histories.of(volume);
+  private void deleteChainTail(String volume, long gid) throws BackstayException, IOException {
+    DiffStore diffs = diffStores.diffStore(volume);
     store.change(
         volume,
         before -> {
-          boolean leadsOn =
-              diffs.all().touching(gid, gid).stream().anyMatch(kept -> kept.fromGid() == gid);
-          if (leadsOn || admission.held(before).test(gid)) return before;
-          diffs.forget(
-              diffs.all().ending(gid - 1, gid), "nothing (removed by the retention policy)");
+          boolean continues =
+              diffs.all().touching(gid, gid).stream()
+                  .anyMatch(storedDiff -> storedDiff.fromGid() == gid);
+          if (continues || validator.heldError(before).test(gid)) return before;
+          diffs.deleteDiffs(
+              diffs.all().endingBetween(gid - 1, gid), "nothing (removed by the retention policy)");
           return before;
         });
   }
 
-  private ArchiveVolume withoutUnneeded(ArchiveVolume before, Verdicts fates) throws IOException {
-    LongPredicate held = admission.held(before);
-    Set<Long> needed = points.of(before).images(gid -> !fates.goes(gid) || held.test(gid));
-    long newest = fates.newest();
-    return before.with(
+  private ArchiveVolume withoutUnneeded(ArchiveVolume before, RetainedGids decisions)
+      throws IOException {
+    LongPredicate held = validator.heldError(before);
+    Set<Long> needed =
+        points
+            .restorablePoints(before)
+            .imageSerials(gid -> !decisions.isRemoved(gid) || held.test(gid));
+    long newest = decisions.newest();
+    return before.withLedger(
         before.images().stream()
             .filter(image -> needed.contains(image.serial()) || image.point().gid() > newest)
             .toList());

@@ -2,20 +2,20 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.MemoryStore;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.SeriesName;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.History;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.GroupHistory;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
@@ -77,7 +77,7 @@ class BucketSimulationIT {
               2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
       Bytes key = BucketKey.generate();
       for (int i = 0; i < 2; i++) {
-        var volume = new ModelVolume(RANGES, 1024, i * History.ABOVE_PARENT);
+        var volume = new ModelVolume(RANGES, 1024, i * GroupHistory.ABOVE_PARENT);
         archives.add(
             new ModelArchive(
                 store, key, Duration.ofDays(isLocked ? 30 : 0), "0000000" + i, volume, time));
@@ -106,7 +106,7 @@ class BucketSimulationIT {
         time.sleep(Duration.ofDays(41));
         archive.retain();
         assertThat(archive.series().summary().newest().map(Point::gid))
-            .contains(archive.volume.from(0).getLast().gid());
+            .contains(archive.volume.pointsFrom(0).getLast().gid());
         assertKeptPointsRestoreOrAreReported(archive);
         assertNoGarbage(archive);
       }
@@ -125,7 +125,7 @@ class BucketSimulationIT {
 
     private void expireSomething() {
       List<ObjectStore.Entry> all =
-          store.entries(random.nextBoolean() ? Bucket.PIECES : Bucket.RECORDS);
+          store.entries(random.nextBoolean() ? EncryptedBucket.PIECES : EncryptedBucket.RECORDS);
       if (all.isEmpty()) return;
       ObjectRef object = all.get(random.nextInt(all.size())).object();
       store.expire(object);
@@ -146,7 +146,7 @@ class BucketSimulationIT {
             if (request.equals("delete")) assertThat(name).as("a deleted object").contains(series);
             if (untilFault.getAndDecrement() != 0) return;
             if (dies) process.die();
-            throw new BucketException(Refusal.of(RefusalCode.UNREACHABLE, "the answer was lost"));
+            throw new BucketException(ErrorInfo.of(ErrorCode.UNREACHABLE, "the answer was lost"));
           };
       try {
         switch (random.nextInt(4)) {
@@ -154,7 +154,7 @@ class BucketSimulationIT {
           case 1 -> archive.check(0.1);
           default -> archive.upload();
         }
-      } catch (BucketException | RefusedException | ProcessDiedError e) {
+      } catch (BucketException | BackstayException | ProcessDiedError e) {
         // The next step continues from whatever is durable.
       }
       store.omits = _ -> false;
@@ -165,11 +165,11 @@ class BucketSimulationIT {
 
     private void assertKeptPointsRestoreOrAreReported(ModelArchive archive) throws Exception {
       archive.check(0);
-      Uploads uploads = archive.series().look();
+      UploadGraph uploads = archive.series().readUploads();
       Map<String, StoredPoint> listed =
           archive.listed().stream().collect(Collectors.toMap(one -> one.record().id(), one -> one));
-      for (Upload upload : uploads.in(Upload.State.STORED)) {
-        if (uploads.needs().get(upload.id()).isIntact()) {
+      for (UploadRecord upload : uploads.inState(UploadRecord.State.STORED)) {
+        if (uploads.chainInfos().get(upload.id()).isIntact()) {
           assertThat(listed).containsKey(upload.id());
           archive.assertRestores(listed.get(upload.id()));
         } else {
@@ -193,11 +193,11 @@ class BucketSimulationIT {
 
     private void assertNoGarbage(ModelArchive archive) throws IOException {
       Set<String> wanted = archive.wanted();
-      assertThat(archive.series().look().all())
-          .extracting(Upload::id)
+      assertThat(archive.series().readUploads().all())
+          .extracting(UploadRecord::id)
           .containsExactlyInAnyOrderElementsOf(wanted);
       SeriesName name = archive.series().name();
-      for (String prefix : List.of(name.pieces(), name.records()))
+      for (String prefix : List.of(name.piecePrefix(), name.recordPrefix()))
         for (ObjectStore.Entry entry : store.entries(prefix))
           assertThat(wanted)
               .as("the upload of " + entry)

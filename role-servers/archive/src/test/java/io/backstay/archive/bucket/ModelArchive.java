@@ -3,25 +3,25 @@ package io.backstay.archive.bucket;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.backstay.bucket.BucketProbe;
-import io.backstay.bucket.ObjectLocks;
+import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectStore;
-import io.backstay.bucket.PieceMemory;
-import io.backstay.bucket.PieceUpload;
-import io.backstay.bucket.PointDownload;
+import io.backstay.bucket.PieceBufferPool;
+import io.backstay.bucket.PieceUploader;
+import io.backstay.bucket.PointDownloader;
 import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.SeriesName;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.Bytes;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
-import io.backstay.transfer.Transfer;
+import io.backstay.seam.Env;
+import io.backstay.transfer.TransferListener;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,15 +30,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /** The real bucket code of one archive, on a {@link MemoryDisk} and with a {@link ModelVolume}. */
-final class ModelArchive implements Buckets.Group {
+final class ModelArchive implements BucketRegistry.GroupAccess {
   /** Shared, because its 85 MiB are never freed. */
-  static final PieceMemory MEMORY = new PieceMemory(BufferPool::aligned);
+  static final PieceBufferPool MEMORY = new PieceBufferPool(BufferPool::allocateAligned);
 
   /** Each changed range becomes a piece. */
-  private static final PieceUpload.Limits SMALL = new PieceUpload.Limits(0, 3);
+  private static final PieceUploader.Limits SMALL = new PieceUploader.Limits(0, 3);
 
-  static final ProtectionRecord VOLUME =
-      ProtectionRecord.builder()
+  static final VolumeRecord VOLUME =
+      VolumeRecord.builder()
           .version(1)
           .volume("vol0")
           .kind(VolumeKind.PLAIN)
@@ -53,16 +53,16 @@ final class ModelArchive implements Buckets.Group {
   final ModelVolume volume;
   private final ObjectStore store;
   private final BucketSettings settings;
-  private final Time time;
-  PieceUpload.Limits limits = SMALL;
+  private final Env env;
+  PieceUploader.Limits limits = SMALL;
   AttachedBucket attached;
 
   ModelArchive(
-      ObjectStore store, Bytes key, Duration lock, String history, ModelVolume volume, Time time)
+      ObjectStore store, Bytes key, Duration lock, String history, ModelVolume volume, Env env)
       throws IOException {
     this.store = store;
     this.volume = volume;
-    this.time = time;
+    this.env = env;
     this.settings =
         new BucketSettings(
             "cloud",
@@ -80,7 +80,8 @@ final class ModelArchive implements Buckets.Group {
 
   /** Forgets everything that is not on the disk. */
   void restart() throws IOException {
-    attached = new AttachedBucket(new StateFiles(disk.directory("/archive")), settings, this, time);
+    attached =
+        new AttachedBucket(new StateFileStore(disk.directory("/archive")), settings, this, env);
   }
 
   @Override
@@ -89,56 +90,60 @@ final class ModelArchive implements Buckets.Group {
   }
 
   @Override
-  public Optional<String> history() {
+  public Optional<String> historyId() {
     return Optional.of(settings.history());
   }
 
   @Override
-  public GroupCopies.File kit() {
-    return new GroupCopies.File("digest", () -> "a kit".getBytes(UTF_8));
+  public GroupFileUploader.SourceFile kit() {
+    return new GroupFileUploader.SourceFile("digest", () -> "a kit".getBytes(UTF_8));
   }
 
   @Override
-  public Optional<GroupCopies.File> catalog() {
+  public Optional<GroupFileUploader.SourceFile> catalog() {
     return Optional.empty();
   }
 
-  Series series() throws IOException {
-    return attached.seriesOf(VOLUME);
+  SeriesStore series() throws IOException {
+    return attached.findOrCreateSeries(VOLUME);
   }
 
   void keep(RetentionPolicy policy) throws IOException {
-    series().change(state -> state.keeping(Optional.of(policy), time.now()));
+    series().updateState(state -> state.withPolicy(Optional.of(policy), env.now()));
   }
 
   interface Work {
-    void with(SeriesObjects objects) throws RefusedException, IOException, InterruptedException;
+    void with(SeriesObjectStore objects)
+        throws BackstayException, IOException, InterruptedException;
   }
 
   /** Opens the series, as each operation and the daily check do. */
-  void open(Work work) throws RefusedException, IOException, InterruptedException {
-    ObjectLocks locks = attached.beginWriting();
-    try (Series.Open open = series().tryToOpen().orElseThrow()) {
+  void open(Work work) throws BackstayException, IOException, InterruptedException {
+    ObjectLockPolicy locks = attached.beginWriting();
+    try (SeriesStore.Writer writer = series().tryOpenWriter().orElseThrow()) {
       attached.updateGroupCopies(locks);
-      work.with(new SeriesObjects(open, attached.bucket(), locks, MEMORY, Transfer.UNHEARD));
+      work.with(
+          new SeriesObjectStore(writer, attached.bucket(), locks, MEMORY, TransferListener.NONE));
     }
   }
 
-  void upload() throws RefusedException, IOException, InterruptedException {
+  void upload() throws BackstayException, IOException, InterruptedException {
     open(this::upload);
   }
 
-  void upload(SeriesObjects objects) throws RefusedException, IOException, InterruptedException {
+  void upload(SeriesObjectStore objects)
+      throws BackstayException, IOException, InterruptedException {
     var pieces =
-        new PieceUpload(objects.bucket(), MEMORY, limits, objects.locks(), Transfer.UNHEARD, 0);
-    new SeriesUpload(objects.open(), objects, volume, pieces, (_, _) -> {}, "a0").run(false);
+        new PieceUploader(
+            objects.bucket(), MEMORY, limits, objects.locks(), TransferListener.NONE, 0);
+    new SeriesUploader(objects.writer(), objects, volume, pieces, (_, _) -> {}, "a0").run(false);
   }
 
-  void retain() throws RefusedException, IOException, InterruptedException {
-    open(objects -> objects.retain(time.now()));
+  void retain() throws BackstayException, IOException, InterruptedException {
+    open(objects -> objects.applyRetention(env.now()));
   }
 
-  void check(double sample) throws RefusedException, IOException, InterruptedException {
+  void check(double sample) throws BackstayException, IOException, InterruptedException {
     open(objects -> {
       objects.inspect(sample);
       objects.renewLocks(wanted());
@@ -147,11 +152,11 @@ final class ModelArchive implements Buckets.Group {
   }
 
   Set<String> wanted() throws IOException {
-    return new SeriesRetention(series().look(), series().state(), time.now()).wanted();
+    return new SeriesRetention(series().readUploads(), series().state(), env.now()).retainedIds();
   }
 
   /** This archive's points, as a reader without any local state finds them. */
-  List<StoredPoint> listed() throws RefusedException, IOException, InterruptedException {
+  List<StoredPoint> listed() throws BackstayException, IOException, InterruptedException {
     SeriesName name = series().name();
     return new PointIndex(attached.bucket())
         .list(name.volume(), _ -> true).points().stream()
@@ -160,10 +165,11 @@ final class ModelArchive implements Buckets.Group {
   }
 
   void assertRestores(StoredPoint point)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     try (BlockDevice device =
         new MemoryDisk().directory("/restore").createDevice("image", volume.sizeBytes())) {
-      new PointDownload(attached.bucket(), MEMORY, Transfer.UNHEARD, 0).restore(point, device, 0);
+      new PointDownloader(attached.bucket(), MEMORY, TransferListener.NONE, 0)
+          .restore(point, device, 0);
       volume.assertRestored(point.point().gid(), device);
     }
   }

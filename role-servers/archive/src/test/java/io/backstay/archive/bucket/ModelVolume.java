@@ -2,10 +2,9 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.diffs.Span;
-import io.backstay.archive.images.PlainPoint;
-import io.backstay.bucket.Changes;
-import io.backstay.bucket.Extents;
+import io.backstay.archive.images.PlainPointOrigin;
+import io.backstay.bucket.ChangeSource;
+import io.backstay.bucket.ExtentSink;
 import io.backstay.model.Point;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
@@ -27,14 +26,14 @@ import java.util.function.Predicate;
  * A volume with a history, as an archive would offer it for upload. The volume has one extent in
  * each range of 1 MiB, which is not aligned to 4 KiB. A point is the seed of each extent's content.
  */
-final class ModelVolume implements LocalPoints {
+final class ModelVolume implements UploadSource {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
   private static final int EXTENT_AT = 3 * 512;
 
   private final int extentBytes;
   private final NavigableMap<Long, Point> present = new TreeMap<>();
   private final Map<Long, int[]> seeds = new HashMap<>();
-  private final Map<Purpose, Long> held = new ConcurrentHashMap<>();
+  private final Map<HoldPurpose, Long> held = new ConcurrentHashMap<>();
   private final int[] now;
   private long nextGid;
 
@@ -60,7 +59,7 @@ final class ModelVolume implements LocalPoints {
             true,
             sizeBytes(),
             0,
-            Point.Proof.FROZEN,
+            Point.ConsistencyProof.FROZEN,
             isExplicit,
             Optional.empty());
     present.put(point.gid(), point);
@@ -95,7 +94,8 @@ final class ModelVolume implements LocalPoints {
   /** Checks the extents, and the bytes that share blocks with them. */
   void assertRestored(long gid, BlockDevice device) throws IOException {
     assertThat(device.sizeBytes()).isEqualTo(sizeBytes());
-    ByteBuffer buffer = BufferPool.aligned(Math.ceilDiv(EXTENT_AT + extentBytes, 4096) * 4096);
+    ByteBuffer buffer =
+        BufferPool.allocateAligned(Math.ceilDiv(EXTENT_AT + extentBytes, 4096) * 4096);
     for (int range = 0; range < now.length; range++) {
       long offset = (long) range * RANGE_BYTES;
       int length = (int) Math.min(buffer.capacity(), sizeBytes() - offset);
@@ -109,35 +109,35 @@ final class ModelVolume implements LocalPoints {
   }
 
   @Override
-  public List<Point> from(long gid) {
+  public List<Point> pointsFrom(long gid) {
     return List.copyOf(present.tailMap(gid).values());
   }
 
   @Override
   public Message.LogOrigin origin(Point point) {
-    return PlainPoint.of(point);
+    return PlainPointOrigin.of(point);
   }
 
   @Override
-  public Changes changes(Optional<Point> base, Point point) {
+  public ChangeSource openChanges(Optional<Point> base, Point point) {
     assertThat(present)
         .as("the archive's points")
         .containsKeys(point.gid(), base.orElse(point).gid());
     int[] before = base.map(one -> seeds.get(one.gid())).orElseGet(() -> new int[now.length]);
     int[] after = seeds.get(point.gid());
-    return new Changes() {
+    return new ChangeSource() {
       @Override
-      public Span at(long offset) {
+      public Span spanAt(long offset) {
         int range = (int) (offset / RANGE_BYTES);
         return new Span(
             offset, Math.min(sizeBytes(), offset + RANGE_BYTES), before[range] == after[range]);
       }
 
       @Override
-      public void read(Span span, ByteBuffer scratch, Extents receiver) throws IOException {
+      public void read(Span span, ByteBuffer scratch, ExtentSink receiver) throws IOException {
         int seed = after[(int) (span.from() / RANGE_BYTES)];
-        if (seed == 0) receiver.zeroes(span.from() + EXTENT_AT, extentBytes);
-        else receiver.data(span.from() + EXTENT_AT, content(seed));
+        if (seed == 0) receiver.writeZeroes(span.from() + EXTENT_AT, extentBytes);
+        else receiver.writeData(span.from() + EXTENT_AT, content(seed));
       }
 
       @Override
@@ -146,12 +146,12 @@ final class ModelVolume implements LocalPoints {
   }
 
   @Override
-  public void keep(Purpose purpose, Point point) {
+  public void hold(HoldPurpose purpose, Point point) {
     held.put(purpose, point.gid());
   }
 
   @Override
-  public void release(Purpose purpose) {
+  public void release(HoldPurpose purpose) {
     held.remove(purpose);
   }
 }

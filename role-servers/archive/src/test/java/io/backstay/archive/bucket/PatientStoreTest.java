@@ -3,14 +3,14 @@ package io.backstay.archive.bucket;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
+import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.MemoryStore;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
-import io.backstay.bucket.PatientStore;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.bucket.RetryingObjectStore;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -22,7 +22,7 @@ class PatientStoreTest {
 
   private final SkippingTime time = new SkippingTime(1);
   private final MemoryStore store = new MemoryStore(time::now);
-  private final ObjectStore patient = new PatientStore(store, time);
+  private final ObjectStore patient = new RetryingObjectStore(store, time);
   private ObjectRef object;
   private int requests;
 
@@ -33,33 +33,33 @@ class PatientStoreTest {
             "kits/0123456789abcdef/0123456789abcdef", ByteBuffer.wrap(CONTENT), Optional.empty());
   }
 
-  private void failNext(int count, RefusalCode code) {
+  private void failNext(int count, ErrorCode code) {
     requests = 0;
     store.faults =
         (_, _) -> {
-          if (++requests <= count) throw new BucketException(Refusal.of(code, "a fault"));
+          if (++requests <= count) throw new BucketException(ErrorInfo.of(code, "a fault"));
         };
   }
 
   @Test
   void readsOutlastThrottlingAndAShortOutage() throws IOException {
-    failNext(5, RefusalCode.BUSY);
-    assertThat(Bucket.originals(patient, Bucket.KITS)).hasSize(1);
+    failNext(5, ErrorCode.BUSY);
+    assertThat(EncryptedBucket.listFirstVersions(patient, EncryptedBucket.KITS)).hasSize(1);
 
-    failNext(5, RefusalCode.UNREACHABLE);
-    assertThat(Bucket.download(patient, object)).isEqualTo(CONTENT);
+    failNext(5, ErrorCode.UNREACHABLE);
+    assertThat(EncryptedBucket.download(patient, object)).isEqualTo(CONTENT);
 
-    failNext(100, RefusalCode.UNREACHABLE);
-    assertThatThrownBy(() -> Bucket.download(patient, object)).hasMessage("a fault");
+    failNext(100, ErrorCode.UNREACHABLE);
+    assertThatThrownBy(() -> EncryptedBucket.download(patient, object)).hasMessage("a fault");
   }
 
   @Test
   void aWrongAddressOrWrongKeysFailAtOnce() throws IOException {
-    failNext(1, RefusalCode.UNREACHABLE);
-    assertThatThrownBy(() -> Bucket.download(patient, object)).hasMessage("a fault");
+    failNext(1, ErrorCode.UNREACHABLE);
+    assertThatThrownBy(() -> EncryptedBucket.download(patient, object)).hasMessage("a fault");
 
-    assertThat(Bucket.download(patient, object)).isEqualTo(CONTENT);
-    failNext(1, RefusalCode.NOT_AUTHORISED);
-    assertThatThrownBy(() -> Bucket.download(patient, object)).hasMessage("a fault");
+    assertThat(EncryptedBucket.download(patient, object)).isEqualTo(CONTENT);
+    failNext(1, ErrorCode.NOT_AUTHORISED);
+    assertThatThrownBy(() -> EncryptedBucket.download(patient, object)).hasMessage("a fault");
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Random;
@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 
 /** Real threads with a clock that moves only when somebody sleeps, and then at once. */
-final class SkippingTime implements Time {
-  private final AtomicLong nanos = new AtomicLong();
+final class SkippingTime implements Env {
+  private final AtomicLong nanoTime = new AtomicLong();
   private final Random random;
 
   SkippingTime(long seed) {
@@ -19,27 +19,27 @@ final class SkippingTime implements Time {
 
   @Override
   public Instant now() {
-    return Instant.parse("2027-01-01T00:30:00Z").plusNanos(nanos.get());
+    return Instant.parse("2027-01-01T00:30:00Z").plusNanos(nanoTime.get());
   }
 
   @Override
-  public long nanos() {
-    return nanos.get();
+  public long nanoTime() {
+    return nanoTime.get();
   }
 
   @Override
   public void sleep(Duration duration) {
-    nanos.addAndGet(duration.toNanos());
+    nanoTime.addAndGet(duration.toNanos());
   }
 
   @Override
-  public Gate gate() {
-    return Time.system().gate();
+  public WakeSignal newSignal() {
+    return Env.system().newSignal();
   }
 
   @Override
   public Thread fork(String name, Runnable body) {
-    return Time.system().fork(name, body);
+    return Env.system().fork(name, body);
   }
 
   @Override

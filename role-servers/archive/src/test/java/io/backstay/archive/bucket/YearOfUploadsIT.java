@@ -2,10 +2,10 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.retention.Retention;
+import io.backstay.archive.retention.RetentionEvaluator;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.MemoryStore;
-import io.backstay.bucket.PieceUpload;
+import io.backstay.bucket.PieceUploader;
 import io.backstay.bucket.StoredPoint;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
@@ -49,7 +49,7 @@ class YearOfUploadsIT {
     ModelArchive archive =
         new ModelArchive(
             store, BucketKey.generate(), Duration.ofDays(30), "00000001", volume, time);
-    archive.limits = new PieceUpload.Limits(0, 128);
+    archive.limits = new PieceUploader.Limits(0, 128);
     var policy = new RetentionPolicy(0, Duration.ofDays(2), 0, 30, 0, monthly, 0, ZoneOffset.UTC);
     archive.keep(policy);
     for (int block = 0; block < BLOCKS; block++) volume.write(block, block + 1);
@@ -70,15 +70,16 @@ class YearOfUploadsIT {
           time.sleep(Duration.ofDays(1).dividedBy(UPLOADS_A_DAY));
         }
         objects.renewLocks(
-            new SeriesRetention(objects.open().uploads(), archive.series().state(), time.now())
-                .wanted());
-        objects.retain(time.now());
+            new SeriesRetention(objects.writer().uploads(), archive.series().state(), time.now())
+                .retainedIds());
+        objects.applyRetention(time.now());
       });
       Set<Long> kept = new HashSet<>();
-      for (RemovalDecision one : Retention.decide(policy, volume.from(0), _ -> false))
-        if (one.stays()) kept.add(one.gid());
+      for (RemovalDecision one :
+          RetentionEvaluator.decide(policy, volume.pointsFrom(0), _ -> false))
+        if (one.isRetained()) kept.add(one.gid());
       volume.remove(point -> !kept.contains(point.gid()));
-      Series.Summary summary = archive.series().summary();
+      SeriesStore.Summary summary = archive.series().summary();
       stored.accept(
           (summary.neededBytes() + summary.expiredBytes()) / (double) (BLOCKS * BLOCK_BYTES));
     }

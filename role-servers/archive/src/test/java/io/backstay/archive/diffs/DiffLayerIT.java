@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -27,7 +27,7 @@ class DiffLayerIT {
   private final DiffStore store = open();
 
   /** Less memory than the chains need, so that many blocks are evicted. */
-  private final ChainMemory memory = new ChainMemory(24);
+  private final ChainCache memory = new ChainCache(24);
 
   private DiffStore open() {
     try {
@@ -37,45 +37,45 @@ class DiffLayerIT {
     }
   }
 
-  private List<KeptDiff> store(List<WrittenHistory.Sent> sent) throws IOException {
+  private List<StoredDiff> store(List<WrittenHistory.Sent> sent) throws IOException {
     return store(store, sent);
   }
 
-  private static List<KeptDiff> store(DiffStore into, List<WrittenHistory.Sent> sent)
+  private static List<StoredDiff> store(DiffStore into, List<WrittenHistory.Sent> sent)
       throws IOException {
-    List<KeptDiff> chain = new ArrayList<>();
+    List<StoredDiff> chain = new ArrayList<>();
     for (WrittenHistory.Sent one : sent) chain.add(WrittenHistory.store(into, one));
     return chain;
   }
 
-  private DiffLayer layer(List<KeptDiff> chain) throws IOException {
+  private DiffLayer layer(List<StoredDiff> chain) throws IOException {
     return DiffLayer.open(store.pin(chain).orElseThrow(), chain, memory);
   }
 
   /** Applies the layer to an older image, range by range. */
   private static byte[] over(byte[] base, int sizeBytes, DiffLayer layer) throws IOException {
     byte[] result = Arrays.copyOf(base, sizeBytes);
-    ByteBuffer range = BufferPool.aligned(MIB);
+    ByteBuffer range = BufferPool.allocateAligned(MIB);
     for (int at = 0; at < sizeBytes; at += MIB) {
       int length = Math.min(MIB, sizeBytes - at);
-      DiffLayer.Overlay overlay = layer.over(at, length);
+      DiffLayer.Overlay overlay = layer.overlay(at, length);
       range.clear().limit(length).put(result, at, length).flip();
-      for (int i = 0; i < Payload.blocks(length); i++) {
+      for (int i = 0; i < Payload.blockCount(length); i++) {
         // Completely covered blocks must not be read from the base.
-        if ((overlay.covered() >>> i & 1) == 0) continue;
+        if ((overlay.coveredMask() >>> i & 1) == 0) continue;
         for (int b = i * Payload.CHECKSUM_BLOCK;
             b < Math.min(length, (i + 1) * Payload.CHECKSUM_BLOCK);
             b++) range.put(b, (byte) 0x55);
       }
-      overlay.putInto(range);
+      overlay.copyInto(range);
       byte[] composed = new byte[length];
       range.get(0, composed);
-      for (int i = 0; i < Payload.blocks(length); i++) {
+      for (int i = 0; i < Payload.blockCount(length); i++) {
         int from = i * Payload.CHECKSUM_BLOCK;
         int end = Math.min(length, from + Payload.CHECKSUM_BLOCK);
         boolean same =
             Arrays.equals(composed, from, end, Arrays.copyOf(base, sizeBytes), at + from, at + end);
-        if (!same) assertThat(overlay.touched() >>> i & 1).isEqualTo(1);
+        if (!same) assertThat(overlay.touchedMask() >>> i & 1).isEqualTo(1);
       }
       System.arraycopy(composed, 0, result, at, length);
     }
@@ -87,9 +87,9 @@ class DiffLayerIT {
     for (long seed = 0; seed < 12; seed++) {
       DiffStore mine = DiffStore.open(disk.directory("/volume-" + seed));
       WrittenHistory history = new WrittenHistory(new Random(seed), SECTORS, 1, 0);
-      List<KeptDiff> chain = store(mine, history.cuts(12, 30));
+      List<StoredDiff> chain = store(mine, history.cuts(12, 30));
       for (int from = 0; from < 10; from += 4) {
-        List<KeptDiff> part = chain.subList(from, 12 - from / 5);
+        List<StoredDiff> part = chain.subList(from, 12 - from / 5);
         try (DiffLayer layer = DiffLayer.open(mine.pin(part).orElseThrow(), part, memory)) {
           long end = part.getLast().end().gid();
           assertThat(over(history.at(from), history.at(end).length, layer))
@@ -103,7 +103,7 @@ class DiffLayerIT {
   @Test
   void diffsBeyondTheMergeLimitAreReadAsOne() throws IOException {
     WrittenHistory history = new WrittenHistory(new Random(3), 1000, 1, 0);
-    List<KeptDiff> chain = store(history.cuts(300, 4));
+    List<StoredDiff> chain = store(history.cuts(300, 4));
     try (DiffLayer layer = layer(chain)) {
       assertThat(over(history.at(0), 1000 * 512, layer)).isEqualTo(history.now());
     }
@@ -117,7 +117,7 @@ class DiffLayerIT {
     for (int i = 0; i < 6; i++) {
       DiffStore mine = DiffStore.open(disk.directory("/volume-" + i));
       WrittenHistory history = new WrittenHistory(new Random(i), SECTORS, 1, 0);
-      List<KeptDiff> chain = store(mine, history.cuts(10, 40));
+      List<StoredDiff> chain = store(mine, history.cuts(10, 40));
       readers.add(
           Thread.ofPlatform()
               .start(() -> {
@@ -125,7 +125,7 @@ class DiffLayerIT {
                     DiffLayer.open(mine.pin(chain).orElseThrow(), chain, memory)) {
                   for (int turn = 0; turn < 3; turn++) {
                     for (int at = 0; at < history.now().length; at += Payload.CHECKSUM_BLOCK)
-                      layer.over(at, Payload.CHECKSUM_BLOCK).fetch(Time.system()).close();
+                      layer.overlay(at, Payload.CHECKSUM_BLOCK).prefetch(Env.system()).close();
                     assertThat(over(history.at(0), history.now().length, layer))
                         .isEqualTo(history.now());
                   }
@@ -136,7 +136,7 @@ class DiffLayerIT {
     }
     for (Thread reader : readers) reader.join();
     assertThat(failures).isEmpty();
-    assertThat(memory.blocksOut()).isZero();
+    assertThat(memory.blocksInUse()).isZero();
   }
 
   @Test
@@ -155,25 +155,25 @@ class DiffLayerIT {
     WrittenHistory history = new WrittenHistory(new Random(5), SECTORS, 1, 0);
     history.write(5000, 7, io.backstay.wdiff.DiffRecord.Kind.DISCARD);
     try (DiffLayer layer = layer(store(List.of(history.cut())))) {
-      assertThat(layer.nextHeld(0)).contains(5000L * 512);
-      assertThat(layer.nextHeld(5006L * 512 + 1)).contains(5006L * 512 + 1);
-      assertThat(layer.nextHeld(5007L * 512)).isEqualTo(Optional.empty());
-      assertThat(layer.over(0, MIB).isEmpty()).isTrue();
+      assertThat(layer.nextCovered(0)).contains(5000L * 512);
+      assertThat(layer.nextCovered(5006L * 512 + 1)).contains(5006L * 512 + 1);
+      assertThat(layer.nextCovered(5007L * 512)).isEqualTo(Optional.empty());
+      assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
     }
   }
 
   @Test
   void aLayerWithoutDiffsHoldsNothing() throws IOException {
     try (DiffLayer layer = layer(List.of())) {
-      assertThat(layer.nextHeld(0)).isEmpty();
-      assertThat(layer.over(0, MIB).isEmpty()).isTrue();
+      assertThat(layer.nextCovered(0)).isEmpty();
+      assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
     }
   }
 
   @Test
   void anyFlippedBitInAWdiffIsDetectedBeforeUseRuleX3() throws IOException {
     WrittenHistory history = new WrittenHistory(new Random(6), SECTORS, 1, 0);
-    KeptDiff kept = store(history.cuts(1, 60)).getFirst();
+    StoredDiff kept = store(history.cuts(1, 60)).getFirst();
     String path = "/volume/diffs/" + kept.diff().fileName();
     Random random = new Random(7);
     for (int i = 0; i < 60; i++) {
@@ -197,9 +197,9 @@ class DiffLayerIT {
   @Test
   void theDiffsOfALayerStayReadableWhenTheyAreReplaced() throws IOException {
     WrittenHistory history = new WrittenHistory(new Random(8), SECTORS, 1, 0);
-    List<KeptDiff> chain = store(history.cuts(6, 30));
+    List<StoredDiff> chain = store(history.cuts(6, 30));
     try (DiffLayer layer = layer(chain)) {
-      store.forgetUpTo(4, "image |4|");
+      store.deleteUpTo(4, "image |4|");
       assertThat(over(history.at(0), SECTORS * 512, layer)).isEqualTo(history.now());
     }
     assertThat(store.all()).hasSize(2);

@@ -21,18 +21,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The segmented list of diffs gives the same answers as a plain list (rule G1). */
 class DiffSetIT {
   private final MemoryDisk disk = new MemoryDisk();
-  private final SegmentFiles files =
-      new SegmentFiles(disk.directory("/diffs"), disk.directory("/index"), new ChainMemory());
-  private final DiffSet set = new DiffSet(files::of);
-  private final Map<String, KeptDiff> model = new TreeMap<>();
+  private final SegmentStore files =
+      new SegmentStore(disk.directory("/diffs"), disk.directory("/index"), new ChainCache());
+  private final DiffSet set = new DiffSet(files::create);
+  private final Map<String, StoredDiff> model = new TreeMap<>();
 
-  private void add(KeptDiff diff) {
+  private void add(StoredDiff diff) {
     if (model.putIfAbsent(diff.diff().gids(), diff) == null) set.add(List.of(diff));
   }
 
-  private void remove(List<KeptDiff> diffs) {
+  private void remove(List<StoredDiff> diffs) {
     diffs.forEach(diff -> model.remove(diff.diff().gids()));
-    set.change(diffs, List.of());
+    set.replace(diffs, List.of());
   }
 
   /**
@@ -68,14 +68,14 @@ class DiffSetIT {
       assertSelects(set.all().within(from, to), it -> it.fromGid() >= from && it.toGid() <= to);
       Snap base = new Snap(from, from + (random.nextBoolean() ? 0 : random.nextInt(30)));
       List<Diff> expected =
-          ReferenceChain.within(base, model.values().stream().map(KeptDiff::diff).toList(), to);
-      Diffs chain = set.all().chain(base, to);
-      assertThat(chain.stream().map(KeptDiff::diff).toList()).isEqualTo(expected);
-      assertThat(chain.reaches(base)).isEqualTo(ReferenceChain.end(base, expected));
+          ReferenceChain.within(base, model.values().stream().map(StoredDiff::diff).toList(), to);
+      DiffList chain = set.all().longestChain(base, to);
+      assertThat(chain.stream().map(StoredDiff::diff).toList()).isEqualTo(expected);
+      assertThat(chain.stateAfter(base)).isEqualTo(ReferenceChain.end(base, expected));
     }
   }
 
-  private void assertSelects(Diffs found, Predicate<KeptDiff> which) {
+  private void assertSelects(DiffList found, Predicate<StoredDiff> which) {
     assertThat(found).hasSameSizeAs(Set.copyOf(found));
     assertThat(Set.copyOf(found))
         .isEqualTo(model.values().stream().filter(which).collect(Collectors.toSet()));
@@ -92,7 +92,7 @@ class DiffSetIT {
   void segmentsAreJoinedAgainAfterTheirDiffsWereMerged() {
     for (long gid = 0; gid < 3000; gid++) add(TestDiffs.diff(gid, gid + 1, false));
     for (long gid = 0; gid < 3000; gid += 50) {
-      List<KeptDiff> parts = List.copyOf(set.all().within(gid, gid + 50));
+      List<StoredDiff> parts = List.copyOf(set.all().within(gid, gid + 50));
       add(TestDiffs.diff(gid, gid + 50, false));
       remove(parts);
     }
@@ -109,7 +109,7 @@ class DiffSetIT {
 
   @Test
   void gidsAreFreeAgainWhenTheirDiffWasRemoved() {
-    KeptDiff kept = TestDiffs.diff(5, 6, false);
+    StoredDiff kept = TestDiffs.diff(5, 6, false);
     add(kept);
     assertThat(set.hasGids(kept.diff())).isTrue();
     remove(List.of(kept));

@@ -27,7 +27,7 @@ class DiffStoreIT extends DiffsOnDisk {
 
   @Test
   void aDiffIsFoundByTheNextProcessAsItWasCommitted() throws IOException {
-    KeptDiff kept = add(store, 5, 6);
+    StoredDiff kept = add(store, 5, 6);
     assertThat(openAgain().all()).containsExactly(kept);
     assertThat(store.sidecar(kept)).isEqualTo(sidecar(5, 6));
     assertThat(files().list()).containsExactly("1-5-6.side", "20261121080030-M--5-6.wdiff");
@@ -44,11 +44,11 @@ class DiffStoreIT extends DiffsOnDisk {
 
   @Test
   void anUncommittedDraftLeavesNoTrace() throws IOException {
-    try (DiffDraft draft = store.draft(BufferPool.aligned(8192))) {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content(5, 6)));
     }
     assertThat(files().list()).isEmpty();
-    store.draft(BufferPool.aligned(8192)).write(ByteBuffer.wrap(content(5, 6)));
+    store.createDraft(BufferPool.allocateAligned(8192)).write(ByteBuffer.wrap(content(5, 6)));
     assertThat(openAgain().all()).isEmpty();
     assertThat(files().list()).isEmpty();
   }
@@ -58,11 +58,11 @@ class DiffStoreIT extends DiffsOnDisk {
   void aForeignFileIsNeverReplaced() throws IOException {
     for (String name : List.of("1-5-6.side", "20261121080030-M--5-6.wdiff")) {
       add(store, 7, 8);
-      files().publish(name, new byte[] {1, 2, 3});
+      files().writeAtomically(name, new byte[] {1, 2, 3});
       assertThatThrownBy(() -> add(store, 5, 6)).isInstanceOf(FileAlreadyExistsException.class);
       assertThat(files().read(name)).containsExactly(1, 2, 3);
       files().delete(name);
-      store.forgetUpTo(8, "nothing");
+      store.deleteUpTo(8, "nothing");
     }
     add(store, 5, 6);
     assertThat(gids(store)).containsExactly("5-6");
@@ -70,7 +70,7 @@ class DiffStoreIT extends DiffsOnDisk {
 
   @Test
   void aDraftWhoseSizeDiffersFromItsSidecarIsRefused() throws IOException {
-    try (DiffDraft draft = store.draft(BufferPool.aligned(8192))) {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(new byte[7]));
       assertThatThrownBy(() -> store.commit(draft, sidecar(5, 6), true))
           .isInstanceOf(IOException.class)
@@ -92,11 +92,11 @@ class DiffStoreIT extends DiffsOnDisk {
   private static long commitThree(boolean power, long seed, long crashAt) throws IOException {
     MemoryDisk disk = new MemoryDisk();
     AtomicLong operations = new AtomicLong();
-    List<String> told = new ArrayList<>();
+    List<String> notified = new ArrayList<>();
     crashAt(disk, operations, crashAt, power, seed);
     try {
       DiffStore store = DiffStore.open(disk.directory(VOLUME));
-      for (long gid : new long[] {5, 7, 6}) told.add(add(store, gid, gid + 1).diff().gids());
+      for (long gid : new long[] {5, 7, 6}) notified.add(add(store, gid, gid + 1).diff().gids());
     } catch (ProcessDiedError expected) {
       // the intended crash
     }
@@ -105,9 +105,9 @@ class DiffStoreIT extends DiffsOnDisk {
     else disk.processDeath();
     DiffStore after = DiffStore.open(disk.directory(VOLUME));
     String how = "power %s seed %d at %d".formatted(power, seed, crashAt);
-    assertThat(gids(after)).as(how).containsAll(told);
-    assertThat(after.damage()).as(how).isEmpty();
-    for (KeptDiff kept : after.all())
+    assertThat(gids(after)).as(how).containsAll(notified);
+    assertThat(after.excludedDiffs()).as(how).isEmpty();
+    for (StoredDiff kept : after.all())
       assertThat(bytes(after, kept))
           .as(how)
           .isEqualTo(content(kept.begin().gid(), kept.end().gid()));
@@ -123,15 +123,15 @@ class DiffStoreIT extends DiffsOnDisk {
     });
   }
 
-  private static byte[] bytes(DiffStore store, KeptDiff kept) throws IOException {
+  private static byte[] bytes(DiffStore store, StoredDiff kept) throws IOException {
     try (DiffStore.Pin pin = store.pin(List.of(kept)).orElseThrow()) {
       return bytes(pin, kept);
     }
   }
 
-  private static byte[] bytes(DiffStore.Pin pin, KeptDiff kept) throws IOException {
+  private static byte[] bytes(DiffStore.Pin pin, StoredDiff kept) throws IOException {
     try (BlockDevice device = pin.open(kept)) {
-      ByteBuffer buffer = BufferPool.aligned((int) device.sizeBytes());
+      ByteBuffer buffer = BufferPool.allocateAligned((int) device.sizeBytes());
       device.read(0, buffer);
       byte[] content = new byte[buffer.capacity()];
       buffer.flip().get(content);
@@ -141,8 +141,8 @@ class DiffStoreIT extends DiffsOnDisk {
 
   @Test
   void theSameDiffFromTwoProxiesIsStoredOnce() throws IOException {
-    try (DiffDraft first = store.draft(BufferPool.aligned(8192));
-        DiffDraft second = store.draft(BufferPool.aligned(8192))) {
+    try (DiffDraft first = store.createDraft(BufferPool.allocateAligned(8192));
+        DiffDraft second = store.createDraft(BufferPool.allocateAligned(8192))) {
       first.write(ByteBuffer.wrap(content(5, 6)));
       second.write(ByteBuffer.wrap(content(5, 6)));
       store.commit(first, sidecar(5, 6), true);
@@ -158,7 +158,7 @@ class DiffStoreIT extends DiffsOnDisk {
       if (operation.startsWith("rename to 2026")) disk.failNextFlush(VOLUME + "/diffs");
     });
     assertThatThrownBy(() -> add(store, 5, 6)).isInstanceOf(IOException.class);
-    assertThat(store.recognition().look(sidecar(5, 6), List.of()))
+    assertThat(store.matcher().match(sidecar(5, 6), List.of()))
         .isInstanceOf(DiffPresence.Wanted.class);
     disk.beforeEachOperation(operation -> {});
     add(store, 5, 6);
@@ -181,7 +181,7 @@ class DiffStoreIT extends DiffsOnDisk {
     AtomicLong operations = new AtomicLong();
     crashAt(disk, operations, crashAt, true, seed);
     try {
-      List<KeptDiff> parts = store.all();
+      List<StoredDiff> parts = store.all();
       merge(store, parts);
     } catch (ProcessDiedError expected) {
       // the intended crash
@@ -192,14 +192,14 @@ class DiffStoreIT extends DiffsOnDisk {
     assertThat(gids(after))
         .as("seed %d at %d", seed, crashAt)
         .isIn(List.of("5-8"), List.of("5-6", "6-7", "7-8"));
-    assertThat(after.damage()).isEmpty();
+    assertThat(after.excludedDiffs()).isEmpty();
     return operations.get();
   }
 
-  private static void merge(DiffStore store, List<KeptDiff> parts) throws IOException {
+  private static void merge(DiffStore store, List<StoredDiff> parts) throws IOException {
     long from = parts.getFirst().begin().gid();
     long to = parts.getLast().end().gid();
-    try (DiffDraft draft = store.draft(BufferPool.aligned(4096))) {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(4096))) {
       draft.write(ByteBuffer.wrap(content(from, to)));
       store.replace(parts, draft, sidecar(from, to));
     }
@@ -209,8 +209,8 @@ class DiffStoreIT extends DiffsOnDisk {
   @Test
   void aPointMarkedAsKeptDuringAMergeIsKept() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
-    List<KeptDiff> parts = store.all();
-    assertThat(store.keep(6, true)).isTrue();
+    List<StoredDiff> parts = store.all();
+    assertThat(store.setKept(6, true)).isTrue();
     assertThatThrownBy(() -> merge(store, parts))
         .hasMessageContaining("has since been marked to be kept");
     assertThat(gids(openAgain())).containsExactly("5-6", "6-7", "7-8");
@@ -219,8 +219,8 @@ class DiffStoreIT extends DiffsOnDisk {
   @Test
   void aKeepFlagSetDuringAMergeIsRecordedInTheMergedDiffsName() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
-    List<KeptDiff> parts = store.all();
-    assertThat(store.keep(5, true)).isTrue();
+    List<StoredDiff> parts = store.all();
+    assertThat(store.setKept(5, true)).isTrue();
     merge(store, parts);
     assertThat(openAgain().all().getFirst().diff().mergeable()).isFalse();
   }
@@ -228,22 +228,22 @@ class DiffStoreIT extends DiffsOnDisk {
   @Test
   void theMergeableFlagIsRecordedInTheFileName() throws IOException {
     add(store, 5, 6);
-    assertThat(store.keep(5, true)).isTrue();
-    assertThat(store.keep(6, true)).isFalse();
+    assertThat(store.setKept(5, true)).isTrue();
+    assertThat(store.setKept(6, true)).isFalse();
     disk.powerLoss(new Random(1));
     store = open();
     assertThat(store.all().getFirst().diff().mergeable()).isFalse();
-    assertThat(store.keep(5, false)).isTrue();
+    assertThat(store.setKept(5, false)).isTrue();
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
   }
 
   @Test
   void aReaderKeepsItsFilesWhateverHappensToTheDiff() throws IOException {
-    KeptDiff kept = add(store, 5, 6);
+    StoredDiff kept = add(store, 5, 6);
     DiffStore.Pin first = store.pin(List.of(kept)).orElseThrow();
     DiffStore.Pin second = store.pin(List.of(kept)).orElseThrow();
-    store.keep(5, true);
-    store.forgetUpTo(6, "image |6|");
+    store.setKept(5, true);
+    store.deleteUpTo(6, "image |6|");
     assertThat(store.all()).isEmpty();
     assertThat(store.pin(List.of(kept))).isEmpty();
     first.close();
@@ -259,7 +259,7 @@ class DiffStoreIT extends DiffsOnDisk {
     files().delete("1-5-6.side");
     openAgain();
     assertThat(gids(store)).containsExactly("6-7");
-    assertThat(store.damage()).singleElement().asString().contains("no sidecar");
+    assertThat(store.excludedDiffs()).singleElement().asString().contains("no sidecar");
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
   }
 
@@ -276,13 +276,13 @@ class DiffStoreIT extends DiffsOnDisk {
     long version = store.version();
     for (int i = 0; i < 2; i++) {
       assertThat(gids(store)).containsExactly("6-7");
-      assertThat(store.damage()).singleElement().asString().contains("Input/output error");
-      assertThat(store.readAgain()).isTrue();
+      assertThat(store.excludedDiffs()).singleElement().asString().contains("Input/output error");
+      assertThat(store.retryUnreadable()).isTrue();
     }
     disk.healFaults();
-    assertThat(store.readAgain()).isFalse();
+    assertThat(store.retryUnreadable()).isFalse();
     assertThat(gids(store)).containsExactly("5-6", "6-7");
-    assertThat(store.damage()).isEmpty();
+    assertThat(store.excludedDiffs()).isEmpty();
     assertThat(store.version()).isGreaterThan(version);
   }
 
@@ -296,7 +296,7 @@ class DiffStoreIT extends DiffsOnDisk {
     disk.rot(sidecar, files().sizeBytes("1-5-6.side") - 40, 3);
     openAgain();
     assertThat(store.all()).isEmpty();
-    assertThat(store.damage()).singleElement().asString().contains("checksum");
+    assertThat(store.excludedDiffs()).singleElement().asString().contains("checksum");
     assertThat(files().list()).hasSize(2);
   }
 }

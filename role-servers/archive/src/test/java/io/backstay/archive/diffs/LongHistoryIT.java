@@ -7,7 +7,7 @@ import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wdiff.DiffSidecar;
@@ -39,7 +39,7 @@ class LongHistoryIT {
   private static MemoryDisk indexed;
 
   private MemoryDisk disk = indexed.copy();
-  private final ChainMemory memory = new ChainMemory();
+  private final ChainCache memory = new ChainCache();
   private DiffStore store;
 
   @BeforeAll
@@ -53,8 +53,8 @@ class LongHistoryIT {
     while (store.buildIndex(chain(store, AGED.lastGid()))) {}
   }
 
-  private static Diffs chain(DiffStore store, long gid) {
-    return store.all().chain(Snap.clean(0), gid);
+  private static DiffList chain(DiffStore store, long gid) {
+    return store.all().longestChain(Snap.clean(0), gid);
   }
 
   private DiffStore open() throws IOException {
@@ -72,7 +72,7 @@ class LongHistoryIT {
   }
 
   private DiffLayer layer(long gid) throws IOException {
-    Diffs chain = chain(store, gid);
+    DiffList chain = chain(store, gid);
     assertThat(chain.getLast().toGid()).isEqualTo(gid);
     return DiffLayer.open(store.pin(chain).orElseThrow(), chain, memory);
   }
@@ -86,11 +86,11 @@ class LongHistoryIT {
   /** Reads as a restore does. The first image has only zeroes. */
   private static void assertIsRight(DiffLayer layer, long gid) throws IOException {
     AgedVolume.State state = AGED.at(gid);
-    ByteBuffer range = BufferPool.aligned(MIB);
+    ByteBuffer range = BufferPool.allocateAligned(MIB);
     for (long at = 0; at < AGED.sizeBytes(); at += MIB) {
-      DiffLayer.Overlay overlay = layer.over(at, MIB);
-      overlay.fetch(Time.system()).close();
-      overlay.putInto(range.clear().put(new byte[MIB]).flip());
+      DiffLayer.Overlay overlay = layer.overlay(at, MIB);
+      overlay.prefetch(Env.system()).close();
+      overlay.copyInto(range.clear().put(new byte[MIB]).flip());
       assertThat(range.mismatch(ByteBuffer.wrap(state.bytes(at, MIB))))
           .as("gid %d at byte %d", gid, at)
           .isNegative();
@@ -110,11 +110,11 @@ class LongHistoryIT {
   /** Rule G3. */
   @Test
   void startupReadsNoSidecarThatTheIndexCovers() throws IOException {
-    List<KeptDiff> expected =
+    List<StoredDiff> expected =
         List.copyOf(DiffStore.open(UNINDEXED.copy().directory("/volume")).all());
     Map<String, Integer> sidecars = countUses(".side");
     assertThat(open().all()).hasSize(POINTS - 1).isEqualTo(expected);
-    assertThat(sidecars.size()).isBetween(1, Segment.STORED_DIFFS_MIN);
+    assertThat(sidecars.size()).isBetween(1, DiffSegment.STORED_DIFFS_MIN);
   }
 
   /** Rule G2. */
@@ -167,11 +167,11 @@ class LongHistoryIT {
       String path = "/volume/diffs/index/" + name;
       switch (damage) {
         case DELETED -> index().delete(name);
-        case EMPTY -> index().publish(name, new byte[0]);
-        case TRUNCATED -> index().publish(name, Arrays.copyOf(bytes, bytes.length / 2));
+        case EMPTY -> index().writeAtomically(name, new byte[0]);
+        case TRUNCATED -> index().writeAtomically(name, Arrays.copyOf(bytes, bytes.length / 2));
         case FIRST_BYTES -> disk.rot(path, 30, 2);
         case LAST_BYTES -> disk.rot(path, bytes.length - 5, 2);
-        case EXCHANGED -> index().publish(name, previous);
+        case EXCHANGED -> index().writeAtomically(name, previous);
       }
       previous = bytes;
     }
@@ -181,14 +181,14 @@ class LongHistoryIT {
   @ParameterizedTest
   @EnumSource
   void aDamagedIndexLosesNoPoint(Damage damage) throws IOException {
-    List<KeptDiff> before = List.copyOf(open().all());
+    List<StoredDiff> before = List.copyOf(open().all());
     damageIndex(damage);
     memory.trim();
     assertThat(store.all()).as("while the archive runs").isEqualTo(before);
     assertPointIsRight(AGED.lastGid());
     damageIndex(damage);
     assertThat(open().all()).as("after a start").isEqualTo(before);
-    assertThat(store.damage()).isEmpty();
+    assertThat(store.excludedDiffs()).isEmpty();
     assertPointIsRight(1500);
   }
 
@@ -197,19 +197,20 @@ class LongHistoryIT {
   void anOutdatedIndexIsNotTrusted() throws IOException {
     Map<String, byte[]> old = new TreeMap<>();
     for (String name : index().list()) old.put(name, index().read(name));
-    open().keep(700, true);
+    open().setKept(700, true);
     merge(1100, 1160);
-    store.forget(store.all().ending(2150, Long.MAX_VALUE), "nothing");
-    List<KeptDiff> now = List.copyOf(store.all());
+    store.deleteDiffs(store.all().endingBetween(2150, Long.MAX_VALUE), "nothing");
+    List<StoredDiff> now = List.copyOf(store.all());
     files().delete("index");
-    for (var one : old.entrySet()) files().child("index").publish(one.getKey(), one.getValue());
+    for (var one : old.entrySet())
+      files().child("index").writeAtomically(one.getKey(), one.getValue());
     assertThat(open().all()).isEqualTo(now);
     assertPointIsRight(2150);
   }
 
   private void merge(long from, long to) throws IOException {
     WrittenHistory.Sent merged = AGED.diff("vol0", 1, List.of("a0"), from, to);
-    try (DiffDraft draft = store.draft(BufferPool.aligned(8192))) {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(merged.wdiff()));
       store.replace(List.copyOf(store.all().within(from, to)), draft, merged.sidecar());
     }
@@ -223,8 +224,8 @@ class LongHistoryIT {
     assertPointIsRight(AGED.lastGid());
     buildIndexes(store);
     store.deleteIndexesExcept(List.of(chain(store, AGED.lastGid())));
-    store.sweep();
-    store.sweep();
+    store.deleteObsoleteSegments();
+    store.deleteObsoleteSegments();
     assertThat(index().list().size()).isLessThan(before.size() - 25);
     Map<String, Integer> wdiffs = countUses(".wdiff");
     layer(AGED.lastGid()).close();
@@ -237,11 +238,11 @@ class LongHistoryIT {
     DiffLayer reader = layer(AGED.lastGid());
     for (long gid = 1000; gid < 2000; gid += 50) merge(gid, gid + 50);
     merge(1000, 2000);
-    store.sweep();
-    store.sweep();
+    store.deleteObsoleteSegments();
+    store.deleteObsoleteSegments();
     memory.trim();
     assertIsRight(reader, AGED.lastGid());
-    List<KeptDiff> merged = List.copyOf(store.all());
+    List<StoredDiff> merged = List.copyOf(store.all());
     MemoryDisk crashed = disk.copy();
     reader.close();
     assertThat(files().list()).hasSize(2 * merged.size() + 1);
@@ -255,22 +256,23 @@ class LongHistoryIT {
   void aLostDiffIsNeverAcknowledgedAndIsReported() throws IOException {
     DiffSidecar lost = open().sidecar(store.all().get(1500));
     DiffSidecar alsoLost = store.sidecar(store.all().get(500));
-    assertThat(store.recognition().look(lost, List.of())).isInstanceOf(DiffPresence.Had.class);
-    files().delete(lost.diff(true).fileName());
-    files().delete(alsoLost.diff(true).fileName());
-    assertThat(store.recognition().look(lost, List.of())).isInstanceOf(DiffPresence.Wanted.class);
-    store.leaveOutMissing();
-    assertThat(store.damage()).hasSize(2);
+    assertThat(store.matcher().match(lost, List.of()))
+        .isInstanceOf(DiffPresence.AlreadyStored.class);
+    files().delete(lost.toDiff(true).fileName());
+    files().delete(alsoLost.toDiff(true).fileName());
+    assertThat(store.matcher().match(lost, List.of())).isInstanceOf(DiffPresence.Wanted.class);
+    store.excludeMissing();
+    assertThat(store.excludedDiffs()).hasSize(2);
     assertThat(chain(store, Long.MAX_VALUE)).hasSize(500);
   }
 
   @Test
   void theAuditFindsATruncatedDiffThatTheIndexLists() throws IOException {
-    KeptDiff kept = open().all().get(1500);
-    files().publish(kept.diff().fileName(), new byte[100]);
-    assertThat(open().damage()).isEmpty();
-    for (Span span : store.all().spans()) store.audit(span);
-    assertThat(store.damage()).singleElement().asString().contains("it has 100 bytes");
+    StoredDiff kept = open().all().get(1500);
+    files().writeAtomically(kept.diff().fileName(), new byte[100]);
+    assertThat(open().excludedDiffs()).isEmpty();
+    for (DiffSpan span : store.all().spans()) store.reconcile(span);
+    assertThat(store.excludedDiffs()).singleElement().asString().contains("it has 100 bytes");
     assertThat(store.all().find(kept)).isEmpty();
   }
 
@@ -285,8 +287,8 @@ class LongHistoryIT {
       died = indexUntil(step);
       assertThat(open().all()).hasSize(99);
       try (DiffLayer layer = layer(small.lastGid())) {
-        ByteBuffer range = BufferPool.aligned(MIB);
-        layer.over(0, MIB).putInto(range);
+        ByteBuffer range = BufferPool.allocateAligned(MIB);
+        layer.overlay(0, MIB).copyInto(range);
         assertThat(range).isEqualTo(ByteBuffer.wrap(small.at(small.lastGid()).bytes(0, MIB)));
       }
     }

@@ -25,7 +25,7 @@ class SharedCacheTest {
   }
 
   private void run(int from, int to) throws IOException {
-    recent.fetch(
+    recent.prefetch(
         IntStream.range(from, to).boxed().toList(),
         number -> {
           for (int i = 0; i < number; i++) loaded.add(from + i);
@@ -52,7 +52,7 @@ class SharedCacheTest {
         Thread.ofVirtual()
             .start(() -> {
               try {
-                recent.fetch(
+                recent.prefetch(
                     List.of(1, 2),
                     number -> {
                       begun.countDown();
@@ -68,7 +68,7 @@ class SharedCacheTest {
               }
             });
     begun.await();
-    assertThat(recent.isThere(2)).isFalse();
+    assertThat(recent.isCached(2)).isFalse();
     CompletableFuture<String> second = new CompletableFuture<>();
     Thread.ofVirtual()
         .start(() -> {
@@ -82,59 +82,59 @@ class SharedCacheTest {
     assertThat(second.get()).isEqualTo("two");
     fetching.join();
     assertThat(loaded).isEmpty();
-    assertThat(recent.isThere(2)).isTrue();
+    assertThat(recent.isCached(2)).isTrue();
   }
 
   @Test
   void aFailedFetchIsRetriedByTheReaderThatNeedsIt() throws IOException {
     assertThatThrownBy(() ->
-            recent.fetch(
+            recent.prefetch(
                 List.of(1, 2),
                 number -> {
                   throw new IOException("a disk");
                 }))
         .hasMessage("a disk");
-    assertThat(recent.isThere(1)).isFalse();
+    assertThat(recent.isCached(1)).isFalse();
     assertThat(one(2)).isEqualTo("v2");
   }
 
   @Test
   void theOldestEntriesAreEvictedWhenTheCacheIsFull() throws IOException {
     for (int key = 0; key < 60; key++) one(key);
-    assertThat(recent.isThere(0)).isFalse();
-    assertThat(recent.isThere(59)).isTrue();
+    assertThat(recent.isCached(0)).isFalse();
+    assertThat(recent.isCached(59)).isTrue();
   }
 
   @Test
   void consumedEntriesAreEvictedBeforeOlderOnes() throws IOException {
     one(0);
     one(1);
-    recent.usedUp(1);
-    recent.usedUp(2);
+    recent.markForEviction(1);
+    recent.markForEviction(2);
     for (int key = 2; key <= 36; key++) one(key); // 10 with two characters, 27 with three
-    assertThat(recent.isThere(1)).isFalse();
-    assertThat(recent.isThere(0)).isTrue();
+    assertThat(recent.isCached(1)).isFalse();
+    assertThat(recent.isCached(0)).isTrue();
   }
 
   @Test
   void anEntryInUseIsReleasedWhenItsLastUserLeaves() throws IOException {
     List<String> back = new ArrayList<>();
     SharedCache<Integer, String> lent = new SharedCache<>(10, String::length, back::add);
-    lent.use(
+    lent.withValue(
         1,
         () -> "first",
         outer -> {
           try {
-            lent.use(1, () -> "never", inner -> assertThat(inner).isEqualTo("first"));
+            lent.withValue(1, () -> "never", inner -> assertThat(inner).isEqualTo("first"));
             lent.get(2, () -> "second");
           } catch (IOException e) {
             throw new AssertionError(e);
           }
-          assertThat(lent.isThere(1)).isFalse();
+          assertThat(lent.isCached(1)).isFalse();
           assertThat(back).isEmpty();
         });
     assertThat(back).containsExactly("first");
-    lent.forget(key -> true);
+    lent.invalidateIf(key -> true);
     assertThat(back).containsExactly("first", "second");
   }
 
@@ -142,22 +142,22 @@ class SharedCacheTest {
   void anEntryDroppedWhileLoadingIsReleasedOnceLoaded() throws IOException {
     List<String> back = new ArrayList<>();
     SharedCache<Integer, String> lent = new SharedCache<>(100, String::length, back::add);
-    lent.fetch(
+    lent.prefetch(
         List.of(1, 2, 3),
         number -> {
-          lent.forget(key -> key < 3);
+          lent.invalidateIf(key -> key < 3);
           return List.of("one", "two", "three");
         });
     assertThat(back).containsExactly("one", "two");
-    lent.use(
+    lent.withValue(
         4,
         () -> {
-          lent.forget(key -> key == 4);
+          lent.invalidateIf(key -> key == 4);
           return "four";
         },
         value -> assertThat(back).doesNotContain("four"));
     assertThat(back).containsExactly("one", "two", "four");
-    assertThat(lent.isThere(3)).isTrue();
+    assertThat(lent.isCached(3)).isTrue();
   }
 
   @Test
@@ -165,14 +165,14 @@ class SharedCacheTest {
     List<String> back = new ArrayList<>();
     SharedCache<Integer, String> lent = new SharedCache<>(100, String::length, back::add);
     assertThatThrownBy(() ->
-            lent.use(
+            lent.withValue(
                 1,
                 () -> {
                   throw new IOException("a disk");
                 },
                 value -> {}))
         .hasMessage("a disk");
-    lent.forget(key -> true);
+    lent.invalidateIf(key -> true);
     assertThat(back).isEmpty();
   }
 }

@@ -4,7 +4,7 @@ import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.BufferPool;
 import io.backstay.twin.Brief;
 import io.backstay.wdiff.DiffSidecar;
@@ -22,7 +22,7 @@ import java.util.Random;
 /** Diffs of an artificial log: the cut with gid g has lsid 10 g and second 5 g. */
 final class SomeDiffs {
   static final Instant BEGIN = Instant.parse("2026-11-21T08:00:00Z");
-  static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
+  static final LogSession SESSION = new LogSession(1, new SessionUuid(1, 2), Optional.of(0L), 0);
 
   private SomeDiffs() {}
 
@@ -64,12 +64,12 @@ final class SomeDiffs {
         Bytes.of(bytes.array()));
   }
 
-  static KeptDiff add(DiffStore store, long from, long to) throws IOException {
+  static StoredDiff add(DiffStore store, long from, long to) throws IOException {
     return add(store, sidecar(from, to), content(from, to));
   }
 
-  static KeptDiff add(DiffStore store, DiffSidecar sidecar, byte[] content) throws IOException {
-    try (DiffDraft draft = store.draft(BufferPool.aligned(8192))) {
+  static StoredDiff add(DiffStore store, DiffSidecar sidecar, byte[] content) throws IOException {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content));
       return store.commit(draft, sidecar, true);
     }

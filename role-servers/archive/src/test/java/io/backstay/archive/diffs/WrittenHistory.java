@@ -5,7 +5,7 @@ import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.BufferPool;
 import io.backstay.twin.Brief;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -38,7 +38,7 @@ public final class WrittenHistory {
           Compression.Type.ZSTD);
 
   private final RandomGenerator random;
-  private final Session session;
+  private final LogSession session;
   private byte[] now;
   private Kind[] changed;
   private long lsid = 1000;
@@ -55,7 +55,8 @@ public final class WrittenHistory {
   public WrittenHistory(RandomGenerator random, int sectors, int sessionNumber, long firstGid) {
     this.random = random;
     this.session =
-        new Session(sessionNumber, new SessionUuid(7, sessionNumber), Optional.of(firstGid), lsid);
+        new LogSession(
+            sessionNumber, new SessionUuid(7, sessionNumber), Optional.of(firstGid), lsid);
     this.now = new byte[sectors * SECTOR];
     this.changed = new Kind[sectors];
     this.last = remember(firstGid, false, Optional.empty());
@@ -71,7 +72,7 @@ public final class WrittenHistory {
     return cut;
   }
 
-  public Session session() {
+  public LogSession session() {
     return session;
   }
 
@@ -194,7 +195,7 @@ public final class WrittenHistory {
         1,
         List.of("a0"),
         writer.fileBytes(),
-        writer.packs(),
+        writer.packAddresses(),
         writer.checksums());
   }
 
@@ -204,8 +205,8 @@ public final class WrittenHistory {
   }
 
   /** Stores a diff as an archive does. */
-  public static KeptDiff store(DiffStore store, Sent sent) throws IOException {
-    try (DiffDraft draft = store.draft(BufferPool.aligned(8192))) {
+  public static StoredDiff store(DiffStore store, Sent sent) throws IOException {
+    try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(sent.wdiff()));
       return store.commit(draft, sent.sidecar(), !sent.sidecar().begin().explicit());
     }

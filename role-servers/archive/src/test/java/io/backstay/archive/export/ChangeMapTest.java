@@ -15,10 +15,10 @@ class ChangeMapTest {
   private static final int PAGES_MAX = 2;
 
   private final Map<Integer, long[]> files = new HashMap<>();
-  private final RecentPages recent = new RecentPages(PAGES_MAX);
+  private final ChangeMapCache recent = new ChangeMapCache(PAGES_MAX);
   private final ChangeMap map =
       new ChangeMap(
-          new ChangeMap.Files() {
+          new ChangeMap.PageStore() {
             @Override
             public Optional<long[]> read(int number) {
               return Optional.ofNullable(files.get(number));
@@ -34,14 +34,14 @@ class ChangeMapTest {
   private final BitSet model = new BitSet(BLOCKS);
 
   private void change(int from, int to) throws IOException {
-    map.change(from, to);
+    map.markChanged(from, to);
     model.set(from, to);
   }
 
   @Test
   void theMapKnowsWhichBlocksChangedAndWhereUnchangedOnesBegin() throws IOException {
     Random random = new Random(1);
-    assertThat(ChangeMap.pagesOf((long) BLOCKS * ChangeMap.CHANGED_BLOCK - 512)).isEqualTo(3);
+    assertThat(ChangeMap.pagesOf((long) BLOCKS * ChangeMap.BLOCK_BYTES - 512)).isEqualTo(3);
     for (int i = 0; i < 400; i++) {
       int from = random.nextInt(BLOCKS);
       change(from, Math.min(BLOCKS, from + 1 + random.nextInt(i % 40 == 0 ? 40_000 : 70)));
@@ -49,7 +49,7 @@ class ChangeMapTest {
         int at = random.nextInt(BLOCKS);
         int to = at + 1 + random.nextInt(BLOCKS - at);
         int changed = model.nextSetBit(at);
-        ChangedBlocks found = map.in(at, to);
+        ChangedBlocks found = map.changedBlocks(at, to);
         assertThat(found.isChanged(at)).isEqualTo(model.get(at));
         assertThat(found.nextChanged(at, to)).isEqualTo(changed < 0 ? to : Math.min(to, changed));
         assertThat(found.nextUnchanged(at, to)).isEqualTo(Math.min(to, model.nextClearBit(at)));
@@ -61,20 +61,20 @@ class ChangeMapTest {
   void memoryUseDoesNotGrowWithTheChanges() throws IOException {
     int pages = 17_000; // enough for 2 TiB
     change(0, 100);
-    map.change(0, (long) pages * ChangeMap.BLOCKS_PER_PAGE);
+    map.markChanged(0, (long) pages * ChangeMap.BLOCKS_PER_PAGE);
     assertThat(recent.size()).isEqualTo(PAGES_MAX);
-    assertThat(map.inMemory(0, 1)).isEmpty();
+    assertThat(map.changedBlocksIfCached(0, 1)).isEmpty();
     assertThat(map.isChanged(5)).isTrue();
-    assertThat(map.inMemory(0, 1)).isPresent();
+    assertThat(map.changedBlocksIfCached(0, 1)).isPresent();
   }
 
   @Test
   void aBlockAlreadyMarkedAsChangedIsNotWrittenAgain() throws IOException {
     change(100, 200);
     long[] before = files.get(0);
-    map.change(100, 200);
+    map.markChanged(100, 200);
     assertThat(files.get(0)).isSameAs(before);
-    map.change(199, 201);
+    map.markChanged(199, 201);
     assertThat(files.get(0)).isNotSameAs(before);
   }
 
@@ -86,7 +86,7 @@ class ChangeMapTest {
     assertThat(taken).hasToString("{0, 2}");
     assertThat(map.takeUnflushed().isEmpty()).isTrue();
     change(ChangeMap.BLOCKS_PER_PAGE, ChangeMap.BLOCKS_PER_PAGE + 1);
-    map.giveBack(taken);
+    map.restoreUnflushed(taken);
     assertThat(map.takeUnflushed()).hasToString("{0, 1, 2}");
   }
 }

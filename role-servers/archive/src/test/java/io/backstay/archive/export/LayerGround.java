@@ -25,7 +25,7 @@ final class LayerGround {
   static final long SIZE_BYTES = 300L * (1 << 20) + 3 * 512;
 
   /** Start of the second page of the map. */
-  static final long SECOND_PAGE = (long) ChangeMap.BLOCKS_PER_PAGE * ChangeMap.CHANGED_BLOCK;
+  static final long SECOND_PAGE = (long) ChangeMap.BLOCKS_PER_PAGE * ChangeMap.BLOCK_BYTES;
 
   private static final int SECTOR = 512;
   private static final int WINDOW_SECTORS = 160;
@@ -43,7 +43,7 @@ final class LayerGround {
   private final MemoryDisk disk;
 
   /** Caches fewer pages than the map has, so that some are evicted. */
-  private final RecentPages recent = new RecentPages(2);
+  private final ChangeMapCache recent = new ChangeMapCache(2);
 
   /**
    * The current value of each sector, the older values that may reappear, and the value that is
@@ -55,7 +55,7 @@ final class LayerGround {
   private final Set<Integer> inFlight = new HashSet<>();
   private int inFlightValue;
   private int values = 1_000_000;
-  private WriteLayer layer;
+  private CopyOnWriteLayer layer;
 
   LayerGround(MemoryDisk disk) {
     this.disk = disk;
@@ -76,7 +76,7 @@ final class LayerGround {
   }
 
   /** The data of the point. */
-  private static final class Under implements WriteLayer.Below {
+  private static final class Under implements CopyOnWriteLayer.BackingImage {
     @Override
     public long sizeBytes() {
       return SIZE_BYTES;
@@ -116,14 +116,14 @@ final class LayerGround {
   void create() throws IOException {
     Directory state = disk.directory("/state");
     state.delete("x");
-    WriteLayer.create(state.child("x"), SIZE_BYTES);
+    CopyOnWriteLayer.create(state.child("x"), SIZE_BYTES);
     state.sync();
     begin();
   }
 
   void open() throws IOException {
     layer =
-        WriteLayer.open(
+        CopyOnWriteLayer.open(
             disk.directory(PATH),
             disk.devices(),
             disk.sharedMemories().bootId(),
@@ -230,7 +230,7 @@ final class LayerGround {
 
   private byte[] read(long offset) throws IOException {
     ByteBuffer into = ByteBuffer.allocateDirect(SECTOR);
-    if (changed(offset / ChangeMap.CHANGED_BLOCK)) layer.read(offset, into);
+    if (changed(offset / ChangeMap.BLOCK_BYTES)) layer.read(offset, into);
     else new Under().read(offset, into);
     byte[] sector = new byte[SECTOR];
     into.get(0, sector);

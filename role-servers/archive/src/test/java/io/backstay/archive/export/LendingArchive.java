@@ -1,7 +1,7 @@
 package io.backstay.archive.export;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.TreeMap;
 
 /** One point of vol0 with gid 7, and its holds, which are files on a disk. */
-final class LendingArchive implements Points {
+final class LendingArchive implements PointProvider {
   static final int SIZE_BYTES = 6 * PointReader.PAGE_BYTES;
 
   private final MemoryDisk disk;
@@ -36,9 +36,10 @@ final class LendingArchive implements Points {
   }
 
   @Override
-  public void hold(String volume, long gid, String holder) throws RefusedException, IOException {
+  public void hold(String volume, long gid, String holder) throws BackstayException, IOException {
     require(volume, gid);
-    directory().publish(fileOf(holder), Long.toString(gid).getBytes(StandardCharsets.UTF_8));
+    directory()
+        .writeAtomically(fileOf(holder), Long.toString(gid).getBytes(StandardCharsets.UTF_8));
   }
 
   @Override
@@ -50,12 +51,12 @@ final class LendingArchive implements Points {
   }
 
   @Override
-  public List<Held> held(String holderPrefix) {
+  public List<HeldPoint> listHolds(String holderPrefix) {
     try {
-      List<Held> held = new ArrayList<>();
+      List<HeldPoint> held = new ArrayList<>();
       for (var hold : holds().entrySet())
         held.add(
-            new Held(
+            new HeldPoint(
                 "vol0",
                 Long.parseLong(hold.getValue()),
                 hold.getKey().replace("hold-", holderPrefix),
@@ -81,7 +82,7 @@ final class LendingArchive implements Points {
   }
 
   @Override
-  public PointReader open(String volume, long gid) throws RefusedException, IOException {
+  public PointReader open(String volume, long gid) throws BackstayException, IOException {
     require(volume, gid);
     if (deadly) {
       disk.processDeath();
@@ -91,8 +92,8 @@ final class LendingArchive implements Points {
     return new MemoryPoint(point.bytes);
   }
 
-  private static void require(String volume, long gid) throws RefusedException {
+  private static void require(String volume, long gid) throws BackstayException {
     if (!volume.equals("vol0") || gid != 7)
-      throw new RefusedException(RefusalCode.POINT_NOT_FOUND, "there is no such point");
+      throw new BackstayException(ErrorCode.POINT_NOT_FOUND, "there is no such point");
   }
 }

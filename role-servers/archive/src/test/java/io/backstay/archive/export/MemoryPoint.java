@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -12,7 +12,7 @@ import java.util.concurrent.locks.Condition;
 final class MemoryPoint implements PointReader {
   final byte[] bytes;
   final AtomicInteger reads = new AtomicInteger();
-  private final Guard lock = new Guard();
+  private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private boolean shut;
   private boolean failing;
@@ -51,7 +51,7 @@ final class MemoryPoint implements PointReader {
   }
 
   private void set(boolean shutNow, boolean failingNow) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       shut = shutNow;
       failing = failingNow;
       changed.signalAll();
@@ -59,13 +59,13 @@ final class MemoryPoint implements PointReader {
   }
 
   int waitingMax() {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       return waitingMax;
     }
   }
 
   void awaitWaiting(int readers) {
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       while (waiting < readers) changed.awaitUninterruptibly();
     }
   }
@@ -78,7 +78,7 @@ final class MemoryPoint implements PointReader {
   @Override
   public void read(long offset, ByteBuffer into) throws IOException {
     reads.incrementAndGet();
-    try (var _ = lock.hold()) {
+    try (var _ = lock.acquire()) {
       waiting++;
       waitingMax = Math.max(waitingMax, waiting);
       changed.signalAll();

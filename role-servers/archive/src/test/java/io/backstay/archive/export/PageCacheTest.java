@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.WaitingClient;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,19 +21,19 @@ class PageCacheTest {
 
   private final MemoryPoint point = MemoryPoint.random(SIZE, 1);
   private final PageCache cache = new PageCache(24);
-  private final CachedPoint cached = cached("x", point);
-  private final Export export = new PointExport("x", "a test's", cached);
+  private final CachedPointReader cached = cached("x", point);
+  private final Export export = new ReadOnlyExport("x", "a test's", cached);
   private final WaitingClient client = new WaitingClient(export);
 
-  private CachedPoint cached(String name, MemoryPoint of) {
-    return new CachedPoint(name, of, cache, new ThreadPool(Time.system(), name, READERS));
+  private CachedPointReader cached(String name, MemoryPoint of) {
+    return new CachedPointReader(name, of, cache, new ExportExecutor(Env.system(), name, READERS));
   }
 
   /** Completes with the result, immediately or later. */
   private CompletableFuture<Integer> read(long offset, ByteBuffer into) {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = export.read(offset, into, later::complete);
-    if (now != Export.LATER) later.complete(now);
+    if (now != Export.DEFERRED) later.complete(now);
     return later;
   }
 
@@ -99,18 +99,18 @@ class PageCacheTest {
   void sequentialReadsFindTheNextPagesPrefetched() throws Exception {
     client.read(10 * PAGE, 4096);
     client.read(11 * PAGE, 4096);
-    cached.crew().finish();
+    cached.executor().awaitIdle();
     int reads = point.reads.get();
-    assertThat(reads).isEqualTo(2 + PageCache.AHEAD);
-    assertThat(read(12L * PAGE, ByteBuffer.allocateDirect(PAGE)).getNow(Export.LATER)).isZero();
-    cached.crew().finish();
+    assertThat(reads).isEqualTo(2 + PageCache.READ_AHEAD);
+    assertThat(read(12L * PAGE, ByteBuffer.allocateDirect(PAGE)).getNow(Export.DEFERRED)).isZero();
+    cached.executor().awaitIdle();
     assertThat(point.reads).hasValue(reads + 1);
   }
 
   @Test
   void randomReadsCauseNoReadAhead() throws Exception {
     for (int page : List.of(40, 3, 20, 11, 60)) client.read((long) page * PAGE + 512, 4096);
-    cached.crew().finish();
+    cached.executor().awaitIdle();
     assertThat(point.reads).hasValue(5);
   }
 
@@ -131,8 +131,8 @@ class PageCacheTest {
   @Test
   void aClosedPointReleasesItsMemoryToTheOthers() throws Exception {
     MemoryPoint other = MemoryPoint.random(SIZE, 2);
-    CachedPoint second = cached("y", other);
-    new WaitingClient(new PointExport("y", "", second)).read(0, 24 * PAGE);
+    CachedPointReader second = cached("y", other);
+    new WaitingClient(new ReadOnlyExport("y", "", second)).read(0, 24 * PAGE);
     second.close();
     assertThat(other.closed).isTrue();
     assertThat(client.read(0, 30 * PAGE)).isEqualTo(point.bytes(0, 30 * PAGE));

@@ -6,19 +6,19 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.LinuxDevices;
-import io.backstay.device.LinuxSharedMemories;
+import io.backstay.device.LinuxDeviceProvider;
+import io.backstay.device.LinuxSharedMemoryStore;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
+import io.backstay.nbd.ExportEndpoint;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.NbdListener;
 import io.backstay.nbd.NbdServer;
 import io.backstay.nbd.NbdTools;
-import io.backstay.nbd.VolumeDoor;
-import io.backstay.nbd.WriteCache;
+import io.backstay.nbd.WriteCacheMode;
 import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Time;
-import io.backstay.server.CrashGuard;
+import io.backstay.seam.Env;
+import io.backstay.server.CrashLoopBreaker;
 import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Command;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -69,21 +69,21 @@ class RealClientsOfExportsIT {
   }
 
   /** One process of an archive. Its only point is this file. */
-  private final class Served implements Points {
-    final LinuxDevices devices = new LinuxDevices(Time.system());
-    final Door door = new Door();
-    final OpenExports exports;
+  private final class Served implements PointProvider {
+    final LinuxDeviceProvider devices = new LinuxDeviceProvider(Env.system());
+    final Endpoint endpoint = new Endpoint();
+    final PointExportRegistry exports;
 
     Served() throws IOException {
       Path state = Files.createDirectories(directory.resolve("state"));
       exports =
-          new OpenExports(
-              FileDirectory.at(state),
+          new PointExportRegistry(
+              FileDirectory.openOrCreate(state),
               devices,
-              LinuxSharedMemories.ofThisMachine(),
-              Time.system(),
-              door,
-              new CrashGuard(FileDirectory.at(state), Time.system()),
+              LinuxSharedMemoryStore.ofThisHost(),
+              Env.system(),
+              endpoint,
+              new CrashLoopBreaker(FileDirectory.openOrCreate(state), Env.system()),
               this);
       exports.start();
     }
@@ -92,7 +92,7 @@ class RealClientsOfExportsIT {
     public void hold(String volume, long gid, String holder) {}
 
     @Override
-    public List<Held> held(String holderPrefix) {
+    public List<HeldPoint> listHolds(String holderPrefix) {
       return List.of();
     }
 
@@ -106,7 +106,7 @@ class RealClientsOfExportsIT {
 
     void close() throws InterruptedException {
       exports.stop();
-      door.server.close();
+      endpoint.server.close();
     }
   }
 
@@ -119,7 +119,7 @@ class RealClientsOfExportsIT {
     @Override
     public long nextData(long offset, long end) throws IOException {
       long aligned = offset / PAGE_BYTES * PAGE_BYTES;
-      return Math.clamp(device.nextData(aligned), offset, end);
+      return Math.clamp(device.nextDataOffset(aligned), offset, end);
     }
 
     @Override
@@ -138,14 +138,14 @@ class RealClientsOfExportsIT {
     }
   }
 
-  private final class Door implements VolumeDoor {
+  private final class Endpoint implements ExportEndpoint {
     final NbdServer server =
-        new NbdServer(Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
+        new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
     private final Map<String, NbdListener> listeners = new ConcurrentHashMap<>();
 
     @Override
     public String open(Export export, Optional<ContentId> contentId) throws IOException {
-      server.add(export, WriteCache.DURABLE);
+      server.add(export, WriteCacheMode.DURABLE);
       NbdListener listener = server.listenUnix(socket(export.name()), export.name());
       listeners.put(export.name(), listener);
       return listener.uri(export.name());

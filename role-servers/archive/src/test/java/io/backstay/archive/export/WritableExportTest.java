@@ -6,7 +6,7 @@ import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.WaitingClient;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -28,19 +28,21 @@ class WritableExportTest {
   private final MemoryPoint point = MemoryPoint.random(SIZE, 1);
   private final byte[] model = point.bytes.clone();
   private final Random random = new Random(1);
-  private final RecentPages recent = new RecentPages(1);
+  private final ChangeMapCache recent = new ChangeMapCache(1);
   private WritableExport export;
   private WaitingClient client;
 
   @BeforeEach
   void open() throws IOException {
-    CachedPoint cached =
-        new CachedPoint("x", point, new PageCache(16), new ThreadPool(Time.system(), "readers", 4));
+    CachedPointReader cached =
+        new CachedPointReader(
+            "x", point, new PageCache(16), new ExportExecutor(Env.system(), "readers", 4));
     Directory directory = disk.directory("/state/x");
-    WriteLayer.create(directory, SIZE);
-    WriteLayer layer =
-        WriteLayer.open(directory, disk.devices(), "boot", new ServedPoint.Under(cached), recent);
-    export = new WritableExport("x", "a test's", cached, layer, Time.system());
+    CopyOnWriteLayer.create(directory, SIZE);
+    CopyOnWriteLayer layer =
+        CopyOnWriteLayer.open(
+            directory, disk.devices(), "boot", new ExportedPoint.PointBacking(cached), recent);
+    export = new WritableExport("x", "a test's", cached, layer, Env.system());
     client = new WaitingClient(export);
   }
 
@@ -65,7 +67,7 @@ class WritableExportTest {
             length,
             (bytes, hole, zero) -> found.add(bytes + (zero ? " zero" : " data")),
             later::complete);
-    assertThat(now == Export.LATER ? later.join() : now).isZero();
+    assertThat(now == Export.DEFERRED ? later.join() : now).isZero();
     return found;
   }
 
@@ -152,22 +154,24 @@ class WritableExportTest {
 
   @Test
   void zeroesThatKeepTheirSpaceAreNotFast() {
-    assertThat(export.zeroes(0, 4096, true, true, false, error -> {})).isEqualTo(Errno.ENOTSUP);
+    assertThat(export.writeZeroes(0, 4096, true, true, false, error -> {}))
+        .isEqualTo(Errno.ENOTSUP);
     clear(0, 4096, client.zeroes(0, 4096, true));
     assertThat(client.read(0, 8192)).isEqualTo(Arrays.copyOf(model, 8192));
   }
 
   @Test
   void aReadOnlyClientCannotChangeAnything() {
-    CachedPoint cached =
-        new CachedPoint("y", point, new PageCache(16), new ThreadPool(Time.system(), "readers", 4));
-    WaitingClient reader = new WaitingClient(new PointExport("y", "", cached));
+    CachedPointReader cached =
+        new CachedPointReader(
+            "y", point, new PageCache(16), new ExportExecutor(Env.system(), "readers", 4));
+    WaitingClient reader = new WaitingClient(new ReadOnlyExport("y", "", cached));
     assertThat(reader.write(0, new byte[512], false)).isEqualTo(Errno.EPERM);
     assertThat(reader.trim(0, 512, false)).isEqualTo(Errno.EPERM);
     assertThat(reader.zeroes(0, 512, false)).isEqualTo(Errno.EPERM);
     assertThat(reader.flush()).isZero();
     int hole = SIZE / 2 / 65536 * 65536;
-    assertThat(extents(new PointExport("y", "", cached), hole, 3 * 65536))
+    assertThat(extents(new ReadOnlyExport("y", "", cached), hole, 3 * 65536))
         .containsExactly("131072 zero", "65536 data");
   }
 }

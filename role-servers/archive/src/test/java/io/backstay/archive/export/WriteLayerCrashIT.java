@@ -75,7 +75,7 @@ class WriteLayerCrashIT {
         // the intended crash
       }
       disk.beforeEachOperation(operation -> {});
-      look("seed %d, %s before operation %d".formatted(seed, crash, crashAt));
+      poll("seed %d, %s before operation %d".formatted(seed, crash, crashAt));
       return operations;
     }
 
@@ -86,7 +86,7 @@ class WriteLayerCrashIT {
       }
     }
 
-    private void look(String after) throws IOException {
+    private void poll(String after) throws IOException {
       try {
         ground.open();
         ground.check();

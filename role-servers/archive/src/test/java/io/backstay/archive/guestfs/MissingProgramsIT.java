@@ -2,7 +2,7 @@ package io.backstay.archive.guestfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.device.Tools;
+import io.backstay.device.ProgramRunner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,12 +14,12 @@ class MissingProgramsIT {
   @Test
   void theProgramsForSingleFilesAreNamedUntilTheyAreInstalled(@TempDir Path bin)
       throws IOException {
-    Tools tools = new Tools(bin.toString());
-    assertThat(GuestFileSystems.obstacle(tools).orElseThrow())
+    ProgramRunner programRunner = new ProgramRunner(bin.toString());
+    assertThat(GuestFileSystems.unavailableReason(programRunner).orElseThrow())
         .contains("without nbdfuse", "apt install nbdfuse nbdkit fuse3");
 
     for (String name : List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv"))
       Files.createSymbolicLink(bin.resolve(name), Path.of("/bin/sh"));
-    assertThat(GuestFileSystems.obstacle(tools)).isEmpty();
+    assertThat(GuestFileSystems.unavailableReason(programRunner)).isEmpty();
   }
 }

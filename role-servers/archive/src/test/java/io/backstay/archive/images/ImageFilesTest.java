@@ -18,12 +18,12 @@ class ImageFilesTest {
   void theFilesOfABackupThatHasJustStartedAreNotDeleted() throws Exception {
     Directory directory = new MemoryDisk().directory("/volume");
     for (String name : new String[] {"image-000001.raw", "image-000002.raw", "image-000003.raw"})
-      directory.append(name).close();
+      directory.openForAppend(name).close();
     PartialImage second =
         new PartialImage(
             2, "run", 4096, ChangeStamp.UNKNOWN, 0, 0, Instant.EPOCH, Optional.empty(), 0L);
-    ArchiveVolume before = ArchiveVolume.unknown("vol0").begin(second);
-    assertThat(ImageFiles.deleteUnnamed(directory, before)).containsExactly("image-000001.raw");
+    ArchiveVolume before = ArchiveVolume.empty("vol0").beginImage(second);
+    assertThat(ImageFiles.deleteOrphans(directory, before)).containsExactly("image-000001.raw");
     assertThat(directory.list()).containsExactly("image-000002.raw", "image-000003.raw");
   }
 }

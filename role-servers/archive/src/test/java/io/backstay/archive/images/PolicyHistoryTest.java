@@ -2,7 +2,7 @@ package io.backstay.archive.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.PolicyHistory.Replaced;
+import io.backstay.archive.images.PolicyHistory.ReplacedPolicy;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** Replaced policies and acknowledgements do not depend on the ledger (rules G11, U13 and U14). */
 class PolicyHistoryTest {
-  private static final ArchiveVolume NEW = ArchiveVolume.unknown("vol0");
+  private static final ArchiveVolume NEW = ArchiveVolume.empty("vol0");
 
   private static Instant day(int day) {
     return Instant.parse("2027-01-01T00:00:00Z").plus(Duration.ofDays(day));
@@ -25,46 +25,50 @@ class PolicyHistoryTest {
 
   @Test
   void aPolicyThatIsReplacedAfterFiveYearsWaitsSevenDays() throws Exception {
-    ArchiveVolume volume = NEW.keeping(last(100), day(0)).keeping(last(2), day(1825));
+    ArchiveVolume volume = NEW.withPolicy(last(100), day(0)).withPolicy(last(2), day(1825));
     PolicyHistory stored = Cbor.read(Cbor.write(volume), ArchiveVolume.class).policies();
     assertThat(stored.lastSet()).contains(day(1825));
-    assertThat(stored.waiting(day(1831))).containsExactly(new Replaced(last(100), day(1832)));
-    assertThat(stored.waiting(day(1832))).isEmpty();
+    assertThat(stored.inGracePeriod(day(1831)))
+        .containsExactly(new ReplacedPolicy(last(100), day(1832)));
+    assertThat(stored.inGracePeriod(day(1832))).isEmpty();
   }
 
   @Test
   void theFirstPolicyDoesNotWaitUnlessKeepAllWasChosen() {
-    assertThat(NEW.keeping(last(2), day(0)).policies().replaced()).isEmpty();
-    assertThat(NEW.sharing(last(2).get(), day(0)).policies().replaced()).isEmpty();
-    ArchiveVolume chosen = NEW.keeping(Optional.empty(), day(0)).keeping(last(2), day(90));
+    assertThat(NEW.withPolicy(last(2), day(0)).policies().replaced()).isEmpty();
+    assertThat(NEW.withSharedPolicy(last(2).get(), day(0)).policies().replaced()).isEmpty();
+    ArchiveVolume chosen = NEW.withPolicy(Optional.empty(), day(0)).withPolicy(last(2), day(90));
     assertThat(chosen.policies().replaced())
-        .containsExactly(new Replaced(Optional.empty(), day(97)));
+        .containsExactly(new ReplacedPolicy(Optional.empty(), day(97)));
   }
 
   @Test
   void settingAPolicyAgainDoesNotPostponeItsFirstRun() {
-    ArchiveVolume volume = NEW.keeping(last(2), day(0)).keeping(last(2), day(5));
+    ArchiveVolume volume = NEW.withPolicy(last(2), day(0)).withPolicy(last(2), day(5));
     assertThat(volume.policies().automaticFrom()).contains(day(1).minus(Duration.ofHours(1)));
     assertThat(volume.policies().replaced()).isEmpty();
-    assertThat(volume.keeping(Optional.empty(), day(6)).policies().automaticFrom()).isEmpty();
+    assertThat(volume.withPolicy(Optional.empty(), day(6)).policies().automaticFrom()).isEmpty();
   }
 
   @Test
   void twoSharedPoliciesForOneVolumeProtectEachOthersPoints() {
     ArchiveVolume volume = NEW;
     for (int day = 0; day < 100; day++)
-      volume = volume.sharing(last(100).get(), day(day)).sharing(last(2).get(), day(day));
-    assertThat(volume.policies().waiting(day(100)))
-        .extracting(Replaced::policy)
+      volume =
+          volume
+              .withSharedPolicy(last(100).get(), day(day))
+              .withSharedPolicy(last(2).get(), day(day));
+    assertThat(volume.policies().inGracePeriod(day(100)))
+        .extracting(ReplacedPolicy::policy)
         .containsExactly(last(100), last(2));
   }
 
   @Test
   void manyChangesCannotPushOutAPolicy() {
-    ArchiveVolume volume = NEW.keeping(last(1000), day(0));
-    for (int i = 1; i < 100; i++) volume = volume.keeping(last(i), day(1));
-    assertThat(volume.policies().waiting(day(7)))
+    ArchiveVolume volume = NEW.withPolicy(last(1000), day(0));
+    for (int i = 1; i < 100; i++) volume = volume.withPolicy(last(i), day(1));
+    assertThat(volume.policies().inGracePeriod(day(7)))
         .hasSize(PolicyHistory.REPLACED_MAX)
-        .contains(new Replaced(Optional.empty(), day(8)));
+        .contains(new ReplacedPolicy(Optional.empty(), day(8)));
   }
 }

@@ -69,7 +69,7 @@ class SidecarCrashTest {
 
   private static void write(MemoryDisk disk, LongUnaryOperator content) throws IOException {
     try (ImageFiles files = ImageFiles.open(disk.directory("/volume"), 0, BYTES)) {
-      try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
         long next = 0;
         for (long range : PLACES) {
           int checksum = (int) content.applyAsLong(range);
@@ -88,7 +88,10 @@ class SidecarCrashTest {
   private static long checksum(MemoryDisk disk, long range) throws IOException {
     try (StoredImage image =
         new StoredImage(ImageFiles.open(disk.directory("/volume"), 0, BYTES))) {
-      return image.stored(range * ImageChunk.RANGE_BYTES).map(it -> it.checksums()[0]).orElse(0);
+      return image
+          .storedChecksums(range * ImageChunk.RANGE_BYTES)
+          .map(it -> it.checksums()[0])
+          .orElse(0);
     }
   }
 }

@@ -26,8 +26,8 @@ class StoredImageTest {
     List<Long> ranges = List.of(0L, 1500L, 3000L);
     AtomicInteger reads = new AtomicInteger();
     try (ImageFiles files = ImageFiles.create(disk.directory("/volume"), 1, 4096 * MIB)) {
-      try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
-        ImageChunk chunk = new ImageChunk(0, (int) MIB, 1, Sidecar.Entry.EMPTY.sourceHash());
+      try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
+        ImageChunk chunk = new ImageChunk(0, (int) MIB, 1, ImageSidecar.Entry.EMPTY.sourceHash());
         for (long range : ranges) entries.put(range, chunk, new int[1]);
       }
       disk.beforeEachOperation(operation -> {
@@ -35,7 +35,7 @@ class StoredImageTest {
       });
       StoredImage image = new StoredImage(files);
       for (int i = 0; i < 10; i++) {
-        for (long range : ranges) assertThat(image.stored(range * MIB)).isPresent();
+        for (long range : ranges) assertThat(image.storedChecksums(range * MIB)).isPresent();
       }
       assertThat(reads).as("their map and their entries").hasValue(1 + ranges.size());
     }
@@ -47,7 +47,7 @@ class StoredImageTest {
     long ranges = 1 << 20;
     AtomicInteger reads = new AtomicInteger();
     try (ImageFiles files = ImageFiles.create(disk.directory("/volume"), 1, ranges * MIB)) {
-      try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
         entries.putHoles(0, ranges);
       }
       disk.beforeEachOperation(operation -> {
@@ -70,13 +70,13 @@ class StoredImageTest {
    */
   private static ImageFiles image(MemoryDisk disk) throws IOException {
     ImageFiles files = ImageFiles.create(disk.directory("/volume"), 1, MIB);
-    ByteBuffer range = BufferPool.aligned((int) MIB);
+    ByteBuffer range = BufferPool.allocateAligned((int) MIB);
     for (int at = 0; at < MIB; at++) range.put(at, (byte) (at / BLOCK + 1));
     files.image().write(0, range);
     int[] all = Payload.checksumsOf(range.clear());
     int[] checksums = IntStream.range(0, 16).filter(i -> i != HOLE).map(i -> all[i]).toArray();
     ImageChunk chunk = new ImageChunk(0, (int) MIB, 0xffff & ~(1 << HOLE), RangeHash.of(range));
-    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
       entries.put(0, chunk, checksums);
     }
     return files;
@@ -90,7 +90,7 @@ class StoredImageTest {
       disk.beforeEachOperation(operation -> {
         if (operation.startsWith("read") && operation.endsWith(".raw")) reads.incrementAndGet();
       });
-      ByteBuffer into = BufferPool.aligned((int) MIB);
+      ByteBuffer into = BufferPool.allocateAligned((int) MIB);
       for (int at = 0; at < MIB; at++) into.put(at, (byte) -1);
       int left = 3;
       new StoredImage(files).readInto(0, into, ~(1 << left), 0);
@@ -110,16 +110,16 @@ class StoredImageTest {
     MemoryDisk disk = new MemoryDisk();
     int damaged = 12;
     try (ImageFiles files = image(disk)) {
-      files.image().write((long) damaged * BLOCK, BufferPool.aligned(4096));
+      files.image().write((long) damaged * BLOCK, BufferPool.allocateAligned(4096));
       StoredImage image = new StoredImage(files);
-      ByteBuffer into = BufferPool.aligned((int) MIB);
+      ByteBuffer into = BufferPool.allocateAligned((int) MIB);
       assertThatThrownBy(() -> image.readInto(0, into, ~0, 1 << damaged - 1))
           .isInstanceOfSatisfying(
               CorruptImageException.class,
               e -> assertThat(e.offset()).isEqualTo((long) damaged * BLOCK));
       image.readInto(0, into, ~0, 1 << damaged);
       image.readInto(0, into, ~(1 << damaged), 0);
-      ByteBuffer half = BufferPool.aligned((int) MIB / 2);
+      ByteBuffer half = BufferPool.allocateAligned((int) MIB / 2);
       assertThatThrownBy(() -> image.readInto(MIB / 2, half, ~0, 0))
           .isInstanceOf(CorruptImageException.class);
     }

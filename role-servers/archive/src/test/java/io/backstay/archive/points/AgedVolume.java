@@ -3,21 +3,21 @@ package io.backstay.archive.points;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.Generations;
+import io.backstay.archive.images.CutRange;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
 import io.backstay.model.Hold;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Session;
+import io.backstay.model.VolumeRecord;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Time;
-import io.backstay.volume.VolumeStore;
+import io.backstay.seam.Env;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wlog.SessionUuid;
@@ -143,14 +143,14 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     }
   }
 
-  private Session session(long gid) {
+  private LogSession session(long gid) {
     int number = gid <= hashBackupGid() ? 1 : 2;
     long first = number == 1 ? 0 : hashBackupGid() + GAP_CUTS + 1;
-    return new Session(number, new SessionUuid(42, number), Optional.of(first), 0);
+    return new LogSession(number, new SessionUuid(42, number), Optional.of(first), 0);
   }
 
   private Cut cut(long gid) {
-    Session session = session(gid);
+    LogSession session = session(gid);
     long cuts = gid - session.firstGid().orElseThrow();
     return new Cut(
         session.number(),
@@ -169,15 +169,15 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   // ---- the files
 
   /** Writes the history of a volume that the archive knows but has no backup of yet. */
-  public void writeTo(VolumeStore<ArchiveVolume> store, String volume, Time time)
+  public void writeTo(VolumeMetadataStore<ArchiveVolume> store, String volume, Env env)
       throws IOException, InterruptedException {
     writeImage(store, volume, 0, 0);
     writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
-    ProtectionRecord record = store.get(volume).record().orElseThrow();
+    VolumeRecord record = store.get(volume).record().orElseThrow();
     writeDiffs(store.directory(volume), volume, record.version(), record.archives());
     if (lastGid() > LABEL_EVERY) {
-      Hold lock = Hold.lock(LABEL_EVERY, time.now().plus(Duration.ofDays(30)));
-      store.update(volume, before -> before.hold(lock));
+      Hold lock = Hold.forRetentionLock(LABEL_EVERY, env.now().plus(Duration.ofDays(30)));
+      store.update(volume, before -> before.withHold(lock));
     }
   }
 
@@ -185,18 +185,18 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   public void writeDiffs(Directory directory, String volume, long version, List<String> archives)
       throws IOException {
     Directory diffs = directory.child(DiffStore.DIRECTORY);
-    ByteBuffer memory = BufferPool.aligned(MIB);
+    ByteBuffer memory = BufferPool.allocateAligned(MIB);
     for (long from = 0, to = 1; to <= lastGid(); to++) {
       if (!isPoint(to)) continue;
       WrittenHistory.Sent sent = diff(volume, version, archives, from, to);
       DiffSidecar sidecar = sent.sidecar();
       boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
-      write(diffs, sidecar.fileName(), sidecar.encodeTwice());
+      write(diffs, sidecar.fileName(), sidecar.encodeFile());
       // As the archive writes it: a pool would keep an appended file among its names.
       try (DiffDraft draft = new DiffDraft(diffs, "draft", memory)) {
         draft.write(ByteBuffer.wrap(sent.wdiff()));
         draft.finish();
-        draft.rename(sidecar.diff(isMergeable).fileName());
+        draft.rename(sidecar.toDiff(isMergeable).fileName());
       }
       from = to;
     }
@@ -233,10 +233,10 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
               version,
               archives,
               writer.fileBytes(),
-              writer.packs(),
+              writer.packAddresses(),
               writer.checksums(),
               Optional.of("hash-backup").filter(_ -> isHashBackup),
-              Point.Proof.FROZEN,
+              Point.ConsistencyProof.FROZEN,
               Optional.empty());
       return new WrittenHistory.Sent(sidecar, wdiff.toByteArray());
     }
@@ -249,18 +249,19 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
       ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(SortedDiffWriter.MEMORY_BYTES));
 
   private static void write(Directory directory, String name, byte[] content) throws IOException {
-    try (AppendFile file = directory.append(name)) {
+    try (AppendFile file = directory.openForAppend(name)) {
       file.append(ByteBuffer.wrap(content));
     }
   }
 
-  private void writeImage(VolumeStore<ArchiveVolume> store, String volume, long begin, long end)
+  private void writeImage(
+      VolumeMetadataStore<ArchiveVolume> store, String volume, long begin, long end)
       throws IOException, InterruptedException {
     State state = at(begin);
     TestImages.add(
         store,
         volume,
-        new Generations(session(begin), cut(begin), cut(end)),
+        new CutRange(session(begin), cut(begin), cut(end)),
         sizeBytes,
         offset -> state.bytes(offset, MIB));
   }

@@ -4,8 +4,8 @@ import static io.backstay.archive.points.HistoryGround.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.model.BackstayException;
 import io.backstay.model.OperationReport.State;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Sample;
@@ -113,7 +113,7 @@ class HistoryCrashIT {
       assertEveryPointIsRight();
       ground.openAgain();
       assertThat(ground.gids()).as(how).isEqualTo(left);
-      assertThat(ground.histories.of(VOLUME).damage()).as(how).isEmpty();
+      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
       ground.stop();
       return count;
     }
@@ -138,7 +138,7 @@ class HistoryCrashIT {
     private void finish() throws Exception {
       try {
         ground.begin("r1/work", work);
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         throw new AssertionError(how, e);
       }
       assertThat(ground.await("r1/work").state()).as(how).isEqualTo(State.DONE);

@@ -1,44 +1,44 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.ArchiveOperations;
-import io.backstay.archive.bucket.Buckets;
+import io.backstay.archive.bucket.BucketRegistry;
 import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.Generations;
+import io.backstay.archive.images.CutRange;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.intake.Intakes;
-import io.backstay.archive.repair.MetadataRebuild;
-import io.backstay.archive.retention.DeletedVolumes;
+import io.backstay.archive.intake.ImageIngestService;
+import io.backstay.archive.repair.MetadataRebuilder;
+import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
-import io.backstay.server.DestroyCheck;
-import io.backstay.server.PathUses;
-import io.backstay.server.RoleParts;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.server.DestroyAuthoriser;
+import io.backstay.server.PathClaimRegistry;
 import io.backstay.server.ServerConfig;
-import io.backstay.target.Targets;
-import io.backstay.transfer.Range;
+import io.backstay.server.ServerContext;
+import io.backstay.target.RestoreTargetService;
+import io.backstay.transfer.ImageRange;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.volume.Ledger;
 import io.backstay.volume.LedgerEntry;
-import io.backstay.volume.Operations;
-import io.backstay.volume.VolumeStore;
+import io.backstay.volume.OperationExecutor;
+import io.backstay.volume.OperationLedger;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
@@ -64,38 +64,38 @@ final class HistoryGround {
   private static final int MIB = 1 << 20;
 
   MemoryDisk disk = new MemoryDisk();
-  VolumeStore<ArchiveVolume> store;
-  VolumeHistories histories;
-  PointImages points;
+  VolumeMetadataStore<ArchiveVolume> store;
+  DiffStoreRegistry histories;
+  PointResolver points;
 
   /** The root of the pool that holds the volumes when the archive is next opened. */
   Optional<Directory> poolRoot = Optional.empty();
 
-  private Operations<ArchiveVolume> operations;
-  private RoleParts parts;
+  private OperationExecutor<ArchiveVolume> operations;
+  private ServerContext context;
   private int nonces;
   private volatile boolean dead;
 
-  private final Time time;
+  private final Env env;
 
   HistoryGround() {
-    this.time = Time.system();
+    this.env = Env.system();
   }
 
   /**
    * @param clock the wall clock; the monotonic one advances with it
    */
   HistoryGround(Supplier<Instant> clock) {
-    this.time =
-        new OtherTime(Time.system()) {
+    this.env =
+        new ForwardingEnv(Env.system()) {
           @Override
           public Instant now() {
             return clock.get();
           }
 
           @Override
-          public long nanos() {
-            return super.nanos() + TimeUnit.MILLISECONDS.toNanos(clock.get().toEpochMilli());
+          public long nanoTime() {
+            return super.nanoTime() + TimeUnit.MILLISECONDS.toNanos(clock.get().toEpochMilli());
           }
         };
   }
@@ -112,13 +112,13 @@ final class HistoryGround {
 
   /** Opens the archive without resuming its operations. */
   void open() throws IOException {
-    parts =
-        new RoleParts(
+    context =
+        new ServerContext(
             config(),
             "test",
             disk.directory("/state"),
             disk.devices(),
-            time,
+            env,
             (server, at) -> {
               throw new IOException("nobody is dialled");
             },
@@ -135,36 +135,39 @@ final class HistoryGround {
                     Optional.empty(),
                     target,
                     Optional.empty(),
-                    time.now().plus(Duration.ofHours(1)),
+                    env.now().plus(Duration.ofHours(1)),
                     "nonce-" + nonces++),
-            new PathUses(
+            new PathClaimRegistry(
                 disk.directory("/machine"),
                 disk.devices(),
                 config(),
                 disk.directory("/state"),
                 List.of()),
             new BufferPool(16, MIB));
-    parts = poolRoot.map(parts::inPool).orElse(parts);
+    context = poolRoot.map(context::withPoolRoot).orElse(context);
     Optional<Directory> caches = poolRoot.map(_ -> disk.directory("/state/caches"));
-    store = new VolumeStore<>(parts.data(), caches, ArchiveVolume.class, ArchiveVolume::unknown);
+    store =
+        new VolumeMetadataStore<>(
+            context.dataDirectory(), caches, ArchiveVolume.class, ArchiveVolume::empty);
     store.load();
-    histories = new VolumeHistories(store, parts.time());
-    points = new PointImages(store, histories);
-    Intakes intakes = new Intakes(parts, store, histories, points);
-    ArchiveParts at = new ArchiveParts(parts, store, histories, points);
+    histories = new DiffStoreRegistry(store, context.env());
+    points = new PointResolver(store, histories);
+    ImageIngestService ingestService = new ImageIngestService(context, store, histories, points);
+    ArchiveContext archive = new ArchiveContext(context, store, histories, points);
     ArchiveOperations role =
         new ArchiveOperations(
-            parts,
+            context,
             store,
-            intakes,
-            new Targets(parts),
+            ingestService,
+            new RestoreTargetService(context),
             histories,
             points,
-            new EarlierVolumes(parts, store, histories, points),
-            new DeletedVolumes(parts, store, histories, points),
-            new Scrubber(at),
-            new Buckets(at));
-    operations = new Operations<>(parts, store, role, new DestroyCheck(new LenientCatalog()));
+            new StaleVolumeDetector(context, store, histories, points),
+            new VolumeTrash(context, store, histories, points),
+            new Scrubber(archive),
+            new BucketRegistry(archive));
+    operations =
+        new OperationExecutor<>(context, store, role, new DestroyAuthoriser(new LenientCatalog()));
     histories.start();
   }
 
@@ -207,14 +210,14 @@ final class HistoryGround {
     ArchiveVolume lost = store.get(VOLUME);
     for (String name : List.of("metadata", "metadata-copy"))
       disk.directory("/state/volumes/" + VOLUME).delete(name);
-    MetadataRebuild.Found found =
-        MetadataRebuild.of(
+    MetadataRebuilder.Result result =
+        MetadataRebuilder.rebuild(
             disk.directory("/state/volumes/" + VOLUME),
             Optional.empty(),
             lost.signed().orElseThrow(),
             lost.record().orElseThrow());
     openAgain();
-    store.update(VOLUME, before -> found.metadata());
+    store.update(VOLUME, before -> result.metadata());
   }
 
   /** Stops the threads of the dead process, which would keep its disk in memory. */
@@ -244,15 +247,15 @@ final class HistoryGround {
         List.of("/restore"),
         List.of("/"),
         Optional.empty(),
-        new ServerConfig.Transfers(16, MIB, 5, 2),
+        new ServerConfig.TransferLimits(16, MIB, 5, 2),
         Optional.empty(),
         Optional.empty(),
         Optional.empty());
   }
 
   void add(long sizeBytes) throws IOException {
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume(VOLUME)
             .kind(VolumeKind.LOGGED)
@@ -265,18 +268,20 @@ final class HistoryGround {
             .build();
     store.update(
         VOLUME,
-        before -> before.record().isPresent() ? before : before.ready(signed(record), record));
+        before ->
+            before.record().isPresent() ? before : before.asSyncReady(signed(record), record));
   }
 
-  private static Signed signed() {
+  private static SignedContent signed() {
     Grant grant =
         new Grant(
             "g", "run", "any", VOLUME, Optional.empty(), "", Optional.empty(), Instant.EPOCH, "n");
     return signed(grant);
   }
 
-  private static Signed signed(Object content) {
-    return new Signed(Bytes.of(Cbor.write(content)), Bytes.of(new byte[0]), Bytes.of(new byte[0]));
+  private static SignedContent signed(Object content) {
+    return new SignedContent(
+        Bytes.of(Cbor.write(content)), Bytes.of(new byte[0]), Bytes.of(new byte[0]));
   }
 
   /**
@@ -293,7 +298,7 @@ final class HistoryGround {
       TestImages.add(
           store,
           VOLUME,
-          new Generations(history.session(), history.cut(begin), history.cut(end)),
+          new CutRange(history.session(), history.cut(begin), history.cut(end)),
           content.length,
           at -> Arrays.copyOfRange(content, (int) at, (int) Math.min(at + MIB, content.length)));
     } catch (InterruptedException e) {
@@ -303,8 +308,9 @@ final class HistoryGround {
 
   /** Offers and sends a diff, as a proxy does. */
   void send(WrittenHistory.Sent sent) throws IOException {
-    boolean wanted = histories.judge(VOLUME, sent.sidecar()) == Message.WdiffVerdict.Verdict.ACCEPT;
-    if (wanted) WrittenHistory.store(histories.of(VOLUME), sent);
+    boolean wanted =
+        histories.evaluateOffer(VOLUME, sent.sidecar()) == Message.WdiffVerdict.Verdict.ACCEPT;
+    if (wanted) WrittenHistory.store(histories.diffStore(VOLUME), sent);
   }
 
   OperationReport run(String operation, Work work) throws Exception {
@@ -313,20 +319,20 @@ final class HistoryGround {
   }
 
   void begin(String operation, Work work) throws Exception {
-    operations.answer(new Command.Start(operation, VOLUME, 1, work));
+    operations.handle(new Command.StartOperation(operation, VOLUME, 1, work));
   }
 
   /**
    * Creates the state left by a crash right after admission. {@link #resume} resumes the operation.
    */
   void admitted(String operation, Work work) throws IOException {
-    Instant now = parts.time().now();
+    Instant now = context.env().now();
     LedgerEntry entry =
         new LedgerEntry(
             operation,
             work,
             1,
-            RequestingRun.NOBODY,
+            RequestingRun.NONE,
             OperationReport.State.RUNNING,
             LedgerEntry.Progress.NONE,
             now,
@@ -334,15 +340,16 @@ final class HistoryGround {
             Optional.empty(),
             Optional.empty());
     store.update(
-        VOLUME, before -> before.with(new Ledger(1, List.of(entry), List.of(), List.of())));
+        VOLUME,
+        before -> before.withLedger(new OperationLedger(1, List.of(entry), List.of(), List.of())));
   }
 
   /** Waits until the operation is blocked. Returns its report. */
   OperationReport awaitWaiting(String operation) throws Exception {
     while (true) {
-      Reply reply = operations.answer(new Command.Watch(operation, VOLUME));
+      Reply reply = operations.handle(new Command.WatchOperation(operation, VOLUME));
       OperationReport report = ((Reply.Operation) reply).report();
-      if (!report.running() || report.waiting().isPresent()) return report;
+      if (!report.isRunning() || report.waiting().isPresent()) return report;
       Thread.onSpinWait();
     }
   }
@@ -350,9 +357,9 @@ final class HistoryGround {
   /** Waits until the operation finishes or the process dies. Returns the last report. */
   OperationReport await(String operation) throws Exception {
     while (true) {
-      Reply reply = operations.answer(new Command.Watch(operation, VOLUME));
+      Reply reply = operations.handle(new Command.WatchOperation(operation, VOLUME));
       OperationReport report = ((Reply.Operation) reply).report();
-      if (!report.running() || dead) return report;
+      if (!report.isRunning() || dead) return report;
       Thread.onSpinWait();
     }
   }
@@ -378,11 +385,11 @@ final class HistoryGround {
   }
 
   List<Long> gids() throws IOException {
-    return points.of(VOLUME).points().stream().map(Point::gid).toList();
+    return points.restorablePoints(VOLUME).points().stream().map(Point::gid).toList();
   }
 
   /** The complete data of a point. */
-  byte[] image(long gid) throws IOException, RefusedException {
+  byte[] image(long gid) throws IOException, BackstayException {
     try (PointImage image = points.open(VOLUME, gid)) {
       return read(image);
     }
@@ -392,8 +399,8 @@ final class HistoryGround {
     byte[] content = new byte[(int) image.sizeBytes()];
     for (long at = image.nextData(0); at < content.length; at = image.nextData(at + MIB)) {
       try {
-        if (image.read(at, parts.pool().take())
-            instanceof Range.Chunk(Message.ImageChunk chunk, var payload)) {
+        if (image.read(at, context.bufferPool().acquire())
+            instanceof ImageRange.Chunk(Message.ImageChunk chunk, var payload)) {
           put(content, chunk, payload.bytes());
           payload.close();
         }

@@ -4,7 +4,7 @@ import static io.backstay.archive.points.HistoryGround.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.WrittenHistory;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Sample;
@@ -138,7 +138,7 @@ class HistoryModelIT {
       if (random.nextBoolean()) crash();
       try {
         ground.run(operation, work);
-      } catch (RefusedException | ProcessDiedError | IOException expected) {
+      } catch (BackstayException | ProcessDiedError | IOException expected) {
         // A refusal, or the intended crash.
       }
       if (!ground.calm()) return;
@@ -147,7 +147,7 @@ class HistoryModelIT {
       ground.resume();
       try {
         ground.run(operation, work);
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         // A refusal.
       }
     }
@@ -172,7 +172,7 @@ class HistoryModelIT {
       for (long gid : before) if (!destroyable.contains(gid)) assertThat(now).as(how).contains(gid);
       for (long gid : now)
         assertThat(ground.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.at(gid));
-      assertThat(ground.histories.of(VOLUME).damage()).as(how).isEmpty();
+      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
     }
   }
 }

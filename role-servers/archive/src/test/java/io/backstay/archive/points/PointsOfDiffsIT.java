@@ -8,13 +8,13 @@ import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.points.QuietTimes.Quiet;
+import io.backstay.archive.points.QuietTimeTracker.QuietReport;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.Hold;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -99,7 +99,8 @@ class PointsOfDiffsIT {
     send(2);
     history.grow(2 * SECTORS);
     send(2);
-    assertThat(ground.points.of(VOLUME).points().stream().map(Point::sizeBytes).toList())
+    assertThat(
+            ground.points.restorablePoints(VOLUME).points().stream().map(Point::sizeBytes).toList())
         .containsExactly(
             SECTORS * 512L, SECTORS * 512L, SECTORS * 512L, SECTORS * 1024L, SECTORS * 1024L);
     assertEveryPointIsWhatTheVolumeWas();
@@ -111,17 +112,17 @@ class PointsOfDiffsIT {
     ground.send(history.cut());
     history.write(5, 1, Kind.NORMAL);
     ground.send(history.cut());
-    ground.histories.quiet(VOLUME, 1, 2, Instant.parse("2026-11-21T09:00:00Z"));
-    List<Point> points = ground.points.of(VOLUME).points();
+    ground.histories.recordQuiet(VOLUME, 1, 2, Instant.parse("2026-11-21T09:00:00Z"));
+    List<Point> points = ground.points.restorablePoints(VOLUME).points();
     // Quiet until the first write before the second cut, 1.7 s after the first cut.
     assertThat(points.get(1).quietUntil()).contains(points.get(1).time().plusMillis(1700));
     assertThat(points.get(2).quietUntil()).contains(Instant.parse("2026-11-21T09:00:00Z"));
-    ground.histories.quiet(VOLUME, 1, 1, Instant.parse("2026-11-21T10:00:00Z"));
-    assertThat(ground.histories.quiet(VOLUME).map(Quiet::gid)).isPresent();
+    ground.histories.recordQuiet(VOLUME, 1, 1, Instant.parse("2026-11-21T10:00:00Z"));
+    assertThat(ground.histories.recordQuiet(VOLUME).map(QuietReport::gid)).isPresent();
   }
 
   private Optional<Instant> quietUntil() throws Exception {
-    return ground.points.of(VOLUME).newest().orElseThrow().quietUntil();
+    return ground.points.restorablePoints(VOLUME).newest().orElseThrow().quietUntil();
   }
 
   /** Rule M4: the storage that reported this may be lost forever. */
@@ -129,18 +130,18 @@ class PointsOfDiffsIT {
   void theQuietPeriodSurvivesARestart() throws Exception {
     Instant nine = Instant.parse("2026-11-21T09:00:00Z");
     ground.takeImage(history, 0, 0, random);
-    ground.histories.quiet(VOLUME, 1, 0, nine);
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine);
     ground.disk.powerLoss(random);
     ground.openAgain();
     assertThat(quietUntil()).contains(nine);
     // Not every report is persisted, unless the process stops cleanly.
-    ground.histories.quiet(VOLUME, 1, 0, nine.plusSeconds(5));
-    ground.histories.quiet(VOLUME, 1, 0, nine.plusSeconds(6));
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(5));
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(6));
     assertThat(quietUntil()).contains(nine.plusSeconds(6));
     ground.openAgain();
     assertThat(quietUntil()).contains(nine.plusSeconds(5));
-    ground.histories.quiet(VOLUME, 1, 0, nine.plusSeconds(8));
-    ground.histories.quiet(VOLUME, 1, 0, nine.plusSeconds(9));
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(8));
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(9));
     ground.histories.stop();
     ground.openAgain();
     assertThat(quietUntil()).contains(nine.plusSeconds(9));
@@ -152,9 +153,9 @@ class PointsOfDiffsIT {
     Instant nine = Instant.parse("2026-11-21T09:00:00Z");
     ground.takeImage(history, 0, 0, random);
     ground.send(history.cut());
-    ground.histories.quiet(VOLUME, 1, 1, nine);
-    ground.histories.quiet(VOLUME, 1, 1, nine.minusSeconds(5));
-    ground.histories.quiet(VOLUME, 1, 0, nine.plusSeconds(5));
+    ground.histories.recordQuiet(VOLUME, 1, 1, nine);
+    ground.histories.recordQuiet(VOLUME, 1, 1, nine.minusSeconds(5));
+    ground.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(5));
     assertThat(quietUntil()).contains(nine);
   }
 
@@ -168,7 +169,7 @@ class PointsOfDiffsIT {
     assertThat(applied.diffs()).isEqualTo(5);
     assertThat(applied.pointsDestroyed()).isEqualTo(3);
     assertThat(ground.gids()).containsExactly(6L, 7L, 8L);
-    assertThat(ground.histories.of(VOLUME).all()).hasSize(2);
+    assertThat(ground.histories.diffStore(VOLUME).all()).hasSize(2);
     assertEveryPointIsWhatTheVolumeWas();
   }
 
@@ -198,7 +199,7 @@ class PointsOfDiffsIT {
     takeDirtyImage();
     hold(5);
     assertThatThrownBy(() -> ground.run("r1/apply", apply(6)))
-        .isInstanceOf(RefusedException.class)
+        .isInstanceOf(BackstayException.class)
         .hasMessageContaining("held");
     assertThat(ground.run("r2/apply", apply(5)).state()).isEqualTo(State.DONE);
     assertThat(ground.gids()).startsWith(5L);
@@ -206,7 +207,8 @@ class PointsOfDiffsIT {
 
   private void hold(long gid) throws Exception {
     ground.store.update(
-        VOLUME, before -> before.hold(new Hold("r0/restore", gid, Instant.MAX.minusSeconds(1))));
+        VOLUME,
+        before -> before.withHold(new Hold("r0/restore", gid, Instant.MAX.minusSeconds(1))));
   }
 
   /** Rule X10: an operation rechecks the holds immediately before it destroys points. */
@@ -225,7 +227,7 @@ class PointsOfDiffsIT {
       ground.openAgain();
     }
     ground.resume();
-    ground.store.update(VOLUME, before -> before.release("r0/restore"));
+    ground.store.update(VOLUME, before -> before.withoutHold("r0/restore"));
     assertThat(ground.await("r1/" + delete(0).kind()).state()).isEqualTo(State.DONE);
     assertThat(ground.gids()).containsExactly(1L);
   }
@@ -236,7 +238,7 @@ class PointsOfDiffsIT {
     try (PointImage reading = ground.points.open(VOLUME, 4)) {
       assertThat(reading.sizeBytes()).isPositive();
       assertThatThrownBy(() -> ground.run("r1/apply", apply(6)))
-          .isInstanceOf(RefusedException.class);
+          .isInstanceOf(BackstayException.class);
     }
     assertThat(ground.run("r2/apply", apply(6)).state()).isEqualTo(State.DONE);
   }
@@ -262,7 +264,7 @@ class PointsOfDiffsIT {
     OperationReport report = ground.run("r1/merge", merge(0, 8));
     assertThat(report.state()).isEqualTo(State.DONE);
     assertThat(ground.gids()).containsExactly(0L, 3L, 5L, 8L);
-    assertThat(ground.points.of(VOLUME).points().get(1).label()).contains("before");
+    assertThat(ground.points.restorablePoints(VOLUME).points().get(1).label()).contains("before");
     WorkResult.Merged merged = (WorkResult.Merged) report.result().orElseThrow();
     assertThat(merged.diffsBefore()).isEqualTo(8);
     assertThat(merged.diffsAfter()).isEqualTo(3);
@@ -274,7 +276,7 @@ class PointsOfDiffsIT {
   void aReaderBetweenMergedDiffsCanKeepReading() throws Exception {
     takeDirtyImage();
     try (PointImage reading = ground.points.open(VOLUME, 5)) {
-      for (long gid = 1; gid < 8; gid++) ground.histories.of(VOLUME).keep(gid, false);
+      for (long gid = 1; gid < 8; gid++) ground.histories.diffStore(VOLUME).setKept(gid, false);
       assertThat(ground.run("r1/merge", merge(1, 8)).state()).isEqualTo(State.DONE);
       assertThat(ground.gids()).containsExactly(8L);
       assertThat(ground.read(reading)).isEqualTo(history.at(5));
@@ -295,8 +297,8 @@ class PointsOfDiffsIT {
     send(2);
     assertThatThrownBy(() -> ground.run("r1/delete", delete(0)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().next()).contains("backstay apply vol0 --gid 1"));
+            BackstayException.class,
+            e -> assertThat(e.error().next()).contains("backstay apply vol0 --gid 1"));
     ground.takeImage(history, 2, 2, random);
     assertThat(ground.gids()).containsExactly(0L, 1L, 2L);
   }
@@ -306,8 +308,8 @@ class PointsOfDiffsIT {
     takeDirtyImage();
     assertThatThrownBy(() -> ground.run("r1/delete", delete(8)))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.NEWEST_POINT));
+            BackstayException.class,
+            e -> assertThat(e.error().code()).isEqualTo(ErrorCode.NEWEST_POINT));
   }
 
   @Test
@@ -316,7 +318,8 @@ class PointsOfDiffsIT {
     ground.takeImage(history, 6, 8, random);
     send(2);
     assertThat(ground.gids()).containsExactly(3L, 4L, 5L, 6L, 7L, 8L, 9L, 10L);
-    assertThat(ground.points.of(VOLUME).recipe(9).orElseThrow().image().serial()).isEqualTo(1);
+    assertThat(ground.points.restorablePoints(VOLUME).recipe(9).orElseThrow().image().serial())
+        .isEqualTo(1);
     assertEveryPointIsWhatTheVolumeWas();
     assertThat(ground.run("r1/apply", apply(9)).state()).isEqualTo(State.DONE);
     assertThat(ground.store.get(VOLUME).images()).hasSize(1);
@@ -331,18 +334,18 @@ class PointsOfDiffsIT {
     for (WrittenHistory.Sent one : sent) ground.send(one);
     ground.run("r1/apply", apply(3));
     for (WrittenHistory.Sent one : sent)
-      assertThat(ground.histories.judge(VOLUME, one.sidecar()))
+      assertThat(ground.histories.evaluateOffer(VOLUME, one.sidecar()))
           .isEqualTo(io.backstay.wire.Message.WdiffVerdict.Verdict.HAVE_IT);
   }
 
   @Test
   void aDamagedDiffKeepsAnApplyFromTouchingTheImage() throws Exception {
     takeDirtyImage();
-    var damaged = ground.histories.of(VOLUME).all().get(3);
+    var damaged = ground.histories.diffStore(VOLUME).all().get(3);
     ground.disk.rot(
         "/state/volumes/vol0/diffs/" + damaged.diff().fileName(), damaged.fileBytes() / 2, 1);
     OperationReport report = ground.run("r1/apply", apply(6));
-    assertThat(report.refusal().orElseThrow().code()).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(report.error().orElseThrow().code()).isEqualTo(ErrorCode.CORRUPT);
     assertThat(ground.gids()).startsWith(3L);
     assertThat(ground.image(3)).isEqualTo(history.at(3));
   }
@@ -364,7 +367,7 @@ class PointsOfDiffsIT {
     takeDirtyImage();
     ground.takeImage(history, 6, 8, random);
     send(2);
-    ground.histories.tidy(VOLUME);
+    ground.histories.cleanUp(VOLUME);
     ArchiveVolume lost = ground.store.get(VOLUME);
     ground.rebuild();
     ArchiveVolume made = ground.store.get(VOLUME);

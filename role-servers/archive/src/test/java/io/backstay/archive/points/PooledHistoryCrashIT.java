@@ -150,7 +150,7 @@ class PooledHistoryCrashIT {
       pool.awaitHealthy();
       ground.resume();
       finish();
-      Pool.Scrubbed scrubbed = pool.scrub();
+      Pool.ScrubStepResult scrubbed = pool.scrub();
       assertThat(scrubbed.repairedUnits() + scrubbed.lostStripes()).as(how).isZero();
 
       // The disks that have returned must now stand in for two others.
@@ -159,7 +159,7 @@ class PooledHistoryCrashIT {
       openAgain();
       assertThat(ground.gids()).as(how).isEqualTo(left);
       assertEveryPointIsRight();
-      assertThat(ground.histories.of(VOLUME).damage()).as(how).isEmpty();
+      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
       ground.stop();
       return changes;
     }

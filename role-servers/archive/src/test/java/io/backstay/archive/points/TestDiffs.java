@@ -1,11 +1,11 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.model.Cut;
+import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.model.Session;
 import io.backstay.twin.Brief;
 import io.backstay.wlog.SessionUuid;
 import java.time.Instant;
@@ -13,7 +13,8 @@ import java.util.Optional;
 
 /** Diffs of one session, without files. Each gid is one second later than the previous one. */
 public final class TestDiffs {
-  public static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
+  public static final LogSession SESSION =
+      new LogSession(1, new SessionUuid(1, 2), Optional.of(0L), 0);
 
   private TestDiffs() {}
 
@@ -23,17 +24,17 @@ public final class TestDiffs {
   }
 
   /** Has one byte for each gid. */
-  public static KeptDiff diff(long from, long to, boolean compared) {
+  public static StoredDiff diff(long from, long to, boolean compared) {
     return diff(from, Snap.clean(to), compared);
   }
 
   /** A hash backup during which the volume was written, spanning some cuts. */
-  public static KeptDiff dirtyHashBackup(long from, long to, int cuts) {
+  public static StoredDiff dirtyHashBackup(long from, long to, int cuts) {
     return diff(from, new Snap(to, to + cuts), true);
   }
 
-  private static KeptDiff diff(long from, Snap to, boolean compared) {
-    return new KeptDiff(
+  private static StoredDiff diff(long from, Snap to, boolean compared) {
+    return new StoredDiff(
         new Diff(Snap.clean(from), to, true, compared, cut(to.end()).time()),
         SESSION,
         cut(from),
@@ -45,6 +46,6 @@ public final class TestDiffs {
         1 << 20,
         to.end() - from,
         0,
-        Point.Proof.FROZEN);
+        Point.ConsistencyProof.FROZEN);
   }
 }

@@ -1,9 +1,9 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.Generations;
-import io.backstay.archive.images.Image;
+import io.backstay.archive.images.CutRange;
 import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.intake.ImageSink;
 import io.backstay.model.Cut;
@@ -11,8 +11,8 @@ import io.backstay.model.Point;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.Directory;
-import io.backstay.transfer.Range;
-import io.backstay.volume.VolumeStore;
+import io.backstay.transfer.ImageRange;
+import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
@@ -27,9 +27,9 @@ final class TestImages {
    * @param ranges the content of the range of 1 MiB at an offset; the last one may be shorter
    */
   static void add(
-      VolumeStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolume> store,
       String volume,
-      Generations cuts,
+      CutRange cuts,
       long sizeBytes,
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {
@@ -49,7 +49,7 @@ final class TestImages {
                 Optional.empty()),
             cuts.begin().time());
     ImageFiles.create(store.directory(volume), serial, sizeBytes).close();
-    store.update(volume, before -> before.expecting(cuts.session()).begin(partial));
+    store.update(volume, before -> before.withPendingSession(cuts.session()).beginImage(partial));
     long stored = write(store.directory(volume), partial, sizeBytes, ranges);
     Cut last = cuts.end();
     boolean isClean = cuts.begin().equals(last);
@@ -61,8 +61,9 @@ final class TestImages {
             isClean,
             sizeBytes,
             stored,
-            Point.Proof.FROZEN);
-    store.update(volume, before -> before.commit(new Image(serial, operation, point, cuts)));
+            Point.ConsistencyProof.FROZEN);
+    store.update(
+        volume, before -> before.commitImage(new ImageRecord(serial, operation, point, cuts)));
   }
 
   private static long write(
@@ -72,17 +73,17 @@ final class TestImages {
     try (ImageFiles files = ImageFiles.open(directory, partial.serial(), sizeBytes)) {
       ImageSink sink = new ImageSink(directory, files, partial, (upTo, stored) -> {});
       for (long at = 0; at < sizeBytes; at += Message.ImageChunk.RANGE_BYTES) {
-        BufferPool.Lease lease = pool.take();
-        switch (Range.of(at, lease.buffer().clear().put(ranges.apply(at)).flip(), lease)) {
-          case Range.Chunk(Message.ImageChunk chunk, var payload) -> {
+        BufferPool.Lease lease = pool.acquire();
+        switch (ImageRange.of(at, lease.buffer().clear().put(ranges.apply(at)).flip(), lease)) {
+          case ImageRange.Chunk(Message.ImageChunk chunk, var payload) -> {
             sink.write(chunk, payload.checksums(), payload.bytes());
             payload.close();
           }
-          case Range.Zeroes zeroes -> {
+          case ImageRange.Zeroes zeroes -> {
             sink.zero(zeroes.offset(), zeroes.lengthBytes());
             lease.close();
           }
-          case Range.Kept kept -> throw new IllegalStateException();
+          case ImageRange.Unchanged unchanged -> throw new IllegalStateException();
         }
       }
       sink.makeDurable(sizeBytes);

@@ -65,7 +65,7 @@ class YearsOfRetentionIT {
     for (int day = 0; day < days; day++) passDay();
     assertThat(ground.gids()).isEqualTo(wanted(7, 4, 12, 4));
     for (long gid : ground.gids()) assertThat(ground.image(gid)).isEqualTo(history.at(gid));
-    DiffStore diffs = ground.histories.of(HistoryGround.VOLUME);
+    DiffStore diffs = ground.histories.diffStore(HistoryGround.VOLUME);
     assertThat(diffs.all()).hasSize(ground.gids().size() - 1).allMatch(kept -> kept.cuts() < 1000);
 
     set(new RetentionPolicy(0, Duration.ZERO, 0, 2, 0, 0, 0, ZoneOffset.UTC));

@@ -2,8 +2,8 @@ package io.backstay.sim.flow;
 
 import io.backstay.nbd.Export;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedProcess;
 import io.backstay.sim.Violation;
@@ -22,33 +22,33 @@ final class Borrower {
   private static final int READ_BYTES_MAX = 64 << 10;
   private static final int WRITE_SECTORS_MAX = 48;
   private static final int UNDER_WAY_MAX = 8;
-  private static final Duration PATIENCE = Duration.ofHours(2);
+  private static final Duration TIMEOUT = Duration.ofHours(2);
 
   private final SimulatedGroup group;
   private final Promises promises;
   private final Loan loan;
   private final Export export;
-  private final Time time;
+  private final Env env;
   private final RandomGenerator random;
-  private final Gate answered;
+  private final WakeSignal answered;
   private int underWay;
   private boolean failed;
 
-  Borrower(SimulatedGroup group, Promises promises, Loan loan, Export export, Time time) {
+  Borrower(SimulatedGroup group, Promises promises, Loan loan, Export export, Env env) {
     this.group = group;
     this.promises = promises;
     this.loan = loan;
     this.export = export;
-    this.time = time;
-    this.random = time.random();
-    this.answered = time.gate();
+    this.env = env;
+    this.random = env.random();
+    this.answered = env.newSignal();
   }
 
   /** Compares all data, and then reads and writes until the loan or the export ends. */
   void use(SimulatedProcess process) throws InterruptedException {
     ByteBuffer all = readAll();
     while (all == null && isThere()) {
-      time.sleep(Duration.ofSeconds(1));
+      env.sleep(Duration.ofSeconds(1));
       all = readAll();
     }
     if (all == null) return;
@@ -57,7 +57,7 @@ final class Borrower {
     while (!loan.isClosing() && isThere()) {
       for (int i = random.nextInt(8); i >= 0 && isThere(); i--) request();
       if (random.nextInt(4) > 0) awaitAll();
-      time.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(22, 35)) + 1));
+      env.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(22, 35)) + 1));
     }
     awaitAll();
   }
@@ -72,9 +72,9 @@ final class Borrower {
     int size = (int) export.sizeBytes();
     ByteBuffer all = ByteBuffer.allocate(size);
     for (int at = 0; at < size; at += READ_BYTES_MAX) {
-      ByteBuffer into = BufferPool.aligned(Math.min(READ_BYTES_MAX, size - at));
+      ByteBuffer into = BufferPool.allocateAligned(Math.min(READ_BYTES_MAX, size - at));
       int from = at;
-      ask("look at " + at, answer -> export.read(from, into, answer), () -> {});
+      ask("look at " + at, callback -> export.read(from, into, callback), () -> {});
       awaitAll();
       if (failed) return null;
       all.put(into.position(0));
@@ -95,7 +95,7 @@ final class Borrower {
   // ---- requests and answers
 
   private interface Call {
-    int call(Export.Answer answer);
+    int call(Export.Callback callback);
   }
 
   private void ask(String what, Call request, Runnable done) {
@@ -104,9 +104,9 @@ final class Borrower {
     int now =
         request.call(error -> {
           settle(what, error, done, over);
-          answered.open();
+          answered.signal();
         });
-    if (now != Export.LATER) settle(what, now, done, over);
+    if (now != Export.DEFERRED) settle(what, now, done, over);
   }
 
   /** Called on any thread. Errors are reported to the common list. */
@@ -130,8 +130,8 @@ final class Borrower {
   }
 
   private void awaitAnswer() throws InterruptedException {
-    if (!answered.await(PATIENCE))
-      throw new Violation("9", "no answer within %s from %s".formatted(PATIENCE, loan));
+    if (!answered.await(TIMEOUT))
+      throw new Violation("9", "no answer within %s from %s".formatted(TIMEOUT, loan));
   }
 
   // ---- requests
@@ -142,18 +142,18 @@ final class Borrower {
   }
 
   private int anySector(int length) {
-    int room = loan.overlay().sectors() - length;
-    return random.nextInt(3) == 0 ? 0 : random.nextInt(room + 1) / 8 * 8;
+    int space = loan.overlay().sectors() - length;
+    return random.nextInt(3) == 0 ? 0 : random.nextInt(space + 1) / 8 * 8;
   }
 
   private void read() {
     int length = anyLength(READ_BYTES_MAX / SECTOR);
     int from = anySector(length);
     int[] reading = loan.overlay().reading(from, from + length);
-    ByteBuffer into = BufferPool.aligned(length * SECTOR);
+    ByteBuffer into = BufferPool.allocateAligned(length * SECTOR);
     ask(
         "read",
-        answer -> export.read((long) from * SECTOR, into, answer),
+        callback -> export.read((long) from * SECTOR, into, callback),
         () -> loan.overlay().read(from, reading, into.position(0)));
   }
 
@@ -165,7 +165,7 @@ final class Borrower {
     int[] at = {from};
     ask(
         "extents",
-        answer ->
+        callback ->
             export.extents(
                 (long) from * SECTOR,
                 (long) length * SECTOR,
@@ -174,7 +174,7 @@ final class Borrower {
                   if (zero) loan.overlay().zero(at[0], end);
                   at[0] = end;
                 },
-                answer),
+                callback),
         () -> {});
     awaitAll();
   }
@@ -184,7 +184,7 @@ final class Borrower {
     int from = anySector(length);
     boolean durable = random.nextInt(6) == 0;
     WrittenSectors.Write write = loan.overlay().write(from, from + length, false);
-    ByteBuffer bytes = BufferPool.aligned(length * SECTOR);
+    ByteBuffer bytes = BufferPool.allocateAligned(length * SECTOR);
     WrittenSectors.fill(write, bytes);
     bytes.flip();
     int cut = random.nextInt(length + 1) * SECTOR;
@@ -192,7 +192,7 @@ final class Borrower {
         List.of(bytes.slice(0, cut), bytes.slice(cut, bytes.remaining() - cut));
     ask(
         "write",
-        answer -> export.write((long) from * SECTOR, parts, length * SECTOR, durable, answer),
+        callback -> export.write((long) from * SECTOR, parts, length * SECTOR, durable, callback),
         () -> write.answered(durable));
   }
 
@@ -204,9 +204,9 @@ final class Borrower {
     WrittenSectors.Write write = loan.overlay().write(from, from + length, true);
     ask(
         "zeroes",
-        answer ->
-            export.zeroes(
-                (long) from * SECTOR, (long) length * SECTOR, keep, false, durable, answer),
+        callback ->
+            export.writeZeroes(
+                (long) from * SECTOR, (long) length * SECTOR, keep, false, durable, callback),
         () -> write.answered(durable));
   }
 

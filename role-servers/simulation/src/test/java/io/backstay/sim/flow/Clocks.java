@@ -83,7 +83,7 @@ final class Clocks {
     Instant first = point.time();
     Instant last = point.unchangedUntil();
     for (Instant shown : List.of(first, last)) {
-      if (!point.isSurelyAt(shown)) continue;
+      if (!point.isExactAt(shown)) continue;
       Optional<Long> then = nanosOf(storage, shown);
       if (then.isEmpty()) continue;
       if (!volume.of(point.gid()).generations().mayBe(point.gid(), then.get()))

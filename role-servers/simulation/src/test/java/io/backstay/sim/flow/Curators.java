@@ -1,9 +1,9 @@
 package io.backstay.sim.flow;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.WorkResult;
@@ -47,7 +47,7 @@ final class Curators {
   }
 
   void act(FlowVolume volume) throws InterruptedException {
-    List<String> copies = volume.record().copies();
+    List<String> copies = volume.record().allArchives();
     String one = any(copies);
     if (copies.size() > 1 && random.nextBoolean()) {
       String from = random.nextInt(4) > 0 ? volume.record().primary() : one;
@@ -111,7 +111,7 @@ final class Curators {
    */
   void settle(FlowVolume volume) throws InterruptedException {
     String primary = volume.record().primary();
-    for (String copy : volume.record().copies()) {
+    for (String copy : volume.record().allArchives()) {
       if (copy.equals(primary)) continue;
       operators.movers().introduce(volume, copy);
       WorkResult.Replicated done =
@@ -119,7 +119,7 @@ final class Curators {
       if (gids(volume, copy).contains(done.gid())) continue;
       throw new Violation("9", "%s has no gid %d of %s".formatted(copy, done.gid(), volume.name()));
     }
-    if (random.nextInt(3) == 0) requireRetained(volume, any(volume.record().copies()));
+    if (random.nextInt(3) == 0) requireRetained(volume, any(volume.record().allArchives()));
   }
 
   private void requireRetained(FlowVolume volume, String archive) throws InterruptedException {
@@ -137,13 +137,13 @@ final class Curators {
     List<Long> before = gids(volume, archive);
     Set<Long> staying =
         plan.rows().stream()
-            .filter(RemovalSummary.Row::stays)
+            .filter(RemovalSummary.Row::isRetained)
             .flatMap(row -> before.stream().filter(row::covers))
             .collect(Collectors.toSet());
     StoredRun run = retain(volume, archive);
     // While the clocks differ too much, no point expires (rule T3).
-    if (run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == RefusalCode.CLOCK_SKEW) return;
+    if (run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+        && error.code() == ErrorCode.CLOCK_SKEW) return;
     done(run, WorkResult.Retained.class);
     // There may be newer points by now.
     long newest = staying.stream().reduce(0L, Math::max);

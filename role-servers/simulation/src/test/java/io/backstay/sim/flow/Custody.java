@@ -103,11 +103,11 @@ final class Custody {
     return both;
   }
 
-  void look() throws IOException {
-    for (FlowVolume volume : volumes) look(volume);
+  void poll() throws IOException {
+    for (FlowVolume volume : volumes) poll(volume);
   }
 
-  private void look(FlowVolume volume) throws IOException {
+  private void poll(FlowVolume volume) throws IOException {
     List<Held> spools = new ArrayList<>();
     // A proxy that has left the volume no longer has to send its diffs (rule R9).
     for (String proxy : volume.record().shipping().orElseThrow().allProxies())
@@ -130,7 +130,8 @@ final class Custody {
       for (Map.Entry<Integer, NavigableSet<Long>> one : all.entrySet())
         require(volume, archive, one.getKey(), one.getValue(), there, spools);
     }
-    for (String replica : volume.first().copies()) diffs(volume, group.server(replica), "diffs");
+    for (String replica : volume.first().allArchives())
+      diffs(volume, group.server(replica), "diffs");
   }
 
   /**
@@ -199,7 +200,7 @@ final class Custody {
     Map<String, String> sidecars = new HashMap<>();
     for (String name : names)
       sidecarGids
-          .computeIfAbsent(name, DiffSidecar::gidsIn)
+          .computeIfAbsent(name, DiffSidecar::parseGids)
           .ifPresent(gids -> sidecars.put(gids, name));
     for (String name : names) {
       Optional<Diff> diff = diffs.computeIfAbsent(name, Diff::parse);
@@ -224,7 +225,7 @@ final class Custody {
             .bytes(
                 "%s/volumes/%s/%s/%s"
                     .formatted(SimulatedNode.STATE, volume.name(), folder, sidecar));
-    DiffSidecar diff = DiffSidecar.decodeTwice(sidecar, bytes);
+    DiffSidecar diff = DiffSidecar.decodeFile(sidecar, bytes);
     volume.see(diff.begin(), server.name());
     for (Cut cut : diff.cuts()) volume.see(cut, server.name());
   }

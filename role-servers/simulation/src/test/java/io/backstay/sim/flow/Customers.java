@@ -1,8 +1,8 @@
 package io.backstay.sim.flow;
 
-import io.backstay.model.OnLogFull;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedServer;
@@ -21,7 +21,7 @@ import java.util.random.RandomGenerator;
  * again, its data is compared with the acknowledged writes, and then the clients resume.
  */
 final class Customers implements Clients.Ground {
-  private static final Duration LOOK_EVERY = Duration.ofMillis(1500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(1500);
   private static final long FOUND_NANOS_MAX = 3_000_000_000L;
   private static final long TIRED_NANOS = Duration.ofMinutes(10).toNanos();
 
@@ -62,7 +62,7 @@ final class Customers implements Clients.Ground {
         here = served;
         SimulatedServer.Life life = storage.life().orElseThrow();
         LoggedVolume theirs = (LoggedVolume) served.get();
-        life.time().fork("clients of " + volume.name(), () -> use(theirs, life));
+        life.env().fork("clients of " + volume.name(), () -> use(theirs, life));
       }
       group.scheduler().sleep(random.nextLong(FOUND_NANOS_MAX) + 1);
     }
@@ -80,27 +80,27 @@ final class Customers implements Clients.Ground {
 
   /** Uses the volume during one process, on a thread of that process. */
   private void use(LoggedVolume served, SimulatedServer.Life life) {
-    Time time = new SimulatedTime(group.scheduler(), life.process(), () -> 0);
+    Env env = new SimulatedTime(group.scheduler(), life.process(), () -> 0);
     try {
-      Clients clients = new Clients(this, served, time, leg.buffers());
+      Clients clients = new Clients(this, served, env, leg.buffers());
       ByteBuffer all = clients.readAll();
       while (all == null && serves(served)) {
         // The volume's devices are failing, so it cannot be used until it is reopened.
-        time.sleep(Duration.ofSeconds(1));
+        env.sleep(Duration.ofSeconds(1));
         all = clients.readAll();
       }
       if (all == null) return;
       say("compared");
       leg.found(all);
       volume.mirror().ifPresent(Mirror::begins);
-      leg.generations().look(served);
-      time.fork("watch " + volume.name(), () -> watch(served, time));
+      leg.generations().poll(served);
+      env.fork("watch " + volume.name(), () -> watch(served, env));
       while ((!quiet || isSecond()) && served.failure().isEmpty()) {
         int burst = 1 + random.nextInt(1 << random.nextInt(7));
         if (isSecond()) volume.mirror().orElseThrow().bring(clients);
         else clients.ask(burst);
         long pause = requests < manyRequests ? pauseNanosMax : TIRED_NANOS;
-        time.sleep(Duration.ofNanos(random.nextLong(pause) + 1));
+        env.sleep(Duration.ofNanos(random.nextLong(pause) + 1));
       }
       clients.awaitAll();
     } catch (InterruptedException e) {
@@ -113,11 +113,11 @@ final class Customers implements Clients.Ground {
     return !leg.equals(volume.legs().getFirst());
   }
 
-  private void watch(LoggedVolume served, Time time) {
+  private void watch(LoggedVolume served, Env env) {
     try {
       while (serves(served)) {
-        leg.generations().look(served);
-        time.sleep(LOOK_EVERY);
+        leg.generations().poll(served);
+        env.sleep(POLL_INTERVAL);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -168,8 +168,8 @@ final class Customers implements Clients.Ground {
   public void logWasRead() {}
 
   @Override
-  public Duration patience() {
-    boolean forever = volume.record().log().orElseThrow().onFull() == OnLogFull.BLOCK;
+  public Duration timeout() {
+    boolean forever = volume.record().log().orElseThrow().onFull() == LogFullPolicy.BLOCK;
     return forever ? Duration.ofDays(2) : Duration.ofHours(2);
   }
 }

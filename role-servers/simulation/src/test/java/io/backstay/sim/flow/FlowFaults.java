@@ -117,8 +117,11 @@ final class FlowFaults extends GroupFaults {
   private void absence(SimulatedServer any) {
     SimulatedServer server = any.self().role() == Role.CATALOG ? any(group.servers()) : any;
     boolean long_ = random.nextInt(3) == 0 && server.self().role() != Role.STORAGE;
-    Duration away = chaos.someTime(long_ ? length.absence() : Duration.ofMinutes(10));
-    did(Fault.ABSENCE, server.name() + " " + away, () -> server.leave(away.toNanos()));
+    Duration unreachable = chaos.someTime(long_ ? length.absence() : Duration.ofMinutes(10));
+    did(
+        Fault.ABSENCE,
+        server.name() + " " + unreachable,
+        () -> server.leave(unreachable.toNanos()));
   }
 
   /** Moves the clock forward permanently, or temporarily in either direction. */

@@ -1,13 +1,13 @@
 package io.backstay.sim.flow;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.server.GroupKeys;
@@ -40,7 +40,7 @@ final class FlowScripts {
   }
 
   /** An operator's grant for one destructive step. */
-  private Optional<Signed> grant(Execution steps, String command, String target) {
+  private Optional<SignedContent> grant(Execution steps, String command, String target) {
     return Optional.of(
         group
             .keys()
@@ -58,26 +58,27 @@ final class FlowScripts {
                     "nonce-" + ++nonces)));
   }
 
-  StoredRun.Script addVolume(ProtectionRecord record) {
+  StoredRun.Script addVolume(VolumeRecord record) {
     return steps ->
         steps.reserved(
             OperationKind.ADD_VOLUME,
             epoch -> {
-              Signed signed =
+              SignedContent signed =
                   steps
                       .step(
                           "write the record",
                           () ->
                               steps.ask(
                                   "c0",
-                                  new Command.WriteProtection(epoch, record),
+                                  new Command.WriteVolumeRecord(epoch, record),
                                   Reply.SignedRecord.class))
                       .record();
-              List<String> servers = new ArrayList<>(record.copies());
+              List<String> servers = new ArrayList<>(record.allArchives());
               servers.add(record.storage());
               for (String server : servers)
-                steps.carryOut(
-                    steps.order(server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
+                steps.execute(
+                    steps.request(
+                        server, "add-volume/" + server, epoch, new Work.AddVolume(signed)),
                     WorkResult.VolumeAdded.class);
               return servers;
             });
@@ -86,34 +87,35 @@ final class FlowScripts {
   /**
    * Changes the catalog's current record, which another run may have changed meanwhile.
    *
-   * @param told servers that get the new record, in this order
+   * @param notified servers that get the new record, in this order
    */
   StoredRun.Script setVolume(
       String volume,
-      UnaryOperator<ProtectionRecord> change,
-      Function<ProtectionRecord, List<String>> told) {
+      UnaryOperator<VolumeRecord> change,
+      Function<VolumeRecord, List<String>> notified) {
     return steps ->
         steps.reserved(
             OperationKind.SET_VOLUME,
             epoch -> {
-              Signed signed =
+              SignedContent signed =
                   steps.step("write the next record", () -> written(steps, epoch, volume, change));
-              return tell(steps, epoch, signed, told.apply(read(signed)));
+              return tell(steps, epoch, signed, notified.apply(read(signed)));
             });
   }
 
-  private static Signed tell(Execution steps, long epoch, Signed signed, List<String> servers)
-      throws RefusedException, StoredRun.CancelledException, InterruptedException {
+  private static SignedContent tell(
+      Execution steps, long epoch, SignedContent signed, List<String> servers)
+      throws BackstayException, StoredRun.CancelledException, InterruptedException {
     for (String server : servers)
-      steps.carryOut(
-          steps.order(server, "record/" + server, epoch, new Work.SetVolume(signed)),
+      steps.execute(
+          steps.request(server, "record/" + server, epoch, new Work.SetVolume(signed)),
           WorkResult.VolumeSet.class);
     return signed;
   }
 
-  static ProtectionRecord read(Signed signed) {
+  static VolumeRecord read(SignedContent signed) {
     try {
-      return Cbor.volume(signed);
+      return Cbor.decodeVolumeRecord(signed);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -125,40 +127,40 @@ final class FlowScripts {
    * @param change the change of the record
    */
   StoredRun.Script introduce(
-      String volume, String server, UnaryOperator<ProtectionRecord> change, List<String> told) {
+      String volume, String server, UnaryOperator<VolumeRecord> change, List<String> notified) {
     return steps ->
         steps.reserved(
             OperationKind.SET_VOLUME,
             epoch -> {
-              Signed signed =
+              SignedContent signed =
                   steps.step("write the next record", () -> written(steps, epoch, volume, change));
               boolean there = steps.step("look", () -> knows(steps, server, volume));
               if (!there)
-                steps.carryOut(
-                    steps.order(server, "add/" + server, epoch, new Work.AddVolume(signed)),
+                steps.execute(
+                    steps.request(server, "add/" + server, epoch, new Work.AddVolume(signed)),
                     WorkResult.VolumeAdded.class);
-              return tell(steps, epoch, signed, told);
+              return tell(steps, epoch, signed, notified);
             });
   }
 
   private static boolean knows(Execution steps, String server, String volume)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     return steps.ask(server, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
         .anyMatch(one -> one.volume().equals(volume) && !one.state().equals("CLEAR"));
   }
 
-  private static Signed written(
-      Execution steps, long epoch, String volume, UnaryOperator<ProtectionRecord> change)
-      throws RefusedException, IOException, InterruptedException {
+  private static SignedContent written(
+      Execution steps, long epoch, String volume, UnaryOperator<VolumeRecord> change)
+      throws BackstayException, IOException, InterruptedException {
     Reply.CatalogRecords records =
         steps.ask("c0", new Command.ReadCatalog(), Reply.CatalogRecords.class);
-    for (Signed signed : records.protections()) {
-      ProtectionRecord now = read(signed);
+    for (SignedContent signed : records.volumeRecords()) {
+      VolumeRecord now = read(signed);
       if (now.volume().equals(volume))
         return steps
             .ask(
                 "c0",
-                new Command.WriteProtection(epoch, change.apply(now)),
+                new Command.WriteVolumeRecord(epoch, change.apply(now)),
                 Reply.SignedRecord.class)
             .record();
     }
@@ -171,8 +173,8 @@ final class FlowScripts {
         steps.reserved(
             OperationKind.FULL_BACKUP,
             epoch ->
-                steps.carryOut(
-                    steps.order(storage, "full-backup", epoch, work), WorkResult.BackedUp.class));
+                steps.execute(
+                    steps.request(storage, "full-backup", epoch, work), WorkResult.BackedUp.class));
   }
 
   /** Refused if the archive has no point to compare with, or if there is no gap (rules H1, H3). */
@@ -182,30 +184,30 @@ final class FlowScripts {
         steps.reserved(
             OperationKind.HASH_BACKUP,
             epoch ->
-                steps.carryOut(
-                    steps.order(storage, "hash-backup", epoch, work), WorkResult.BackedUp.class));
+                steps.execute(
+                    steps.request(storage, "hash-backup", epoch, work), WorkResult.BackedUp.class));
   }
 
-  StoredRun.Script snapshot(ProtectionRecord record, Optional<String> label) {
+  StoredRun.Script snapshot(VolumeRecord record, Optional<String> label) {
     return steps ->
-        steps.carryOut(
-            steps.order(record.storage(), "snapshot", 0, new Work.Snapshot(label)),
+        steps.execute(
+            steps.request(record.storage(), "snapshot", 0, new Work.Snapshot(label)),
             WorkResult.SnapshotMade.class);
   }
 
   StoredRun.Script restore(
-      ProtectionRecord record, String archive, long gid, SimulatedServer onto, String path) {
-    Optional<Work.Receiver> receiver =
+      VolumeRecord record, String archive, long gid, SimulatedServer onto, String path) {
+    Optional<Work.RestoreReceiver> receiver =
         onto.self().role() == Role.ARCHIVE
             ? Optional.empty()
-            : Optional.of(new Work.Receiver(onto.name(), onto.address()));
+            : Optional.of(new Work.RestoreReceiver(onto.name(), onto.address()));
     Work work =
         new Work.Restore(
             gid,
             onto.node().name(),
             receiver,
             path,
-            Work.Overwrite.ONLY_EMPTY,
+            Work.OverwriteMode.ONLY_EMPTY,
             0,
             Optional.empty());
     return steps ->
@@ -225,7 +227,8 @@ final class FlowScripts {
       return steps.reserved(
           OperationKind.APPLY,
           epoch ->
-              steps.carryOut(steps.order(archive, "apply", epoch, work), WorkResult.Applied.class));
+              steps.execute(
+                  steps.request(archive, "apply", epoch, work), WorkResult.Applied.class));
     };
   }
 
@@ -235,7 +238,7 @@ final class FlowScripts {
       return steps.reserved(
           OperationKind.MERGE,
           epoch ->
-              steps.carryOut(steps.order(archive, "merge", epoch, work), WorkResult.Merged.class));
+              steps.execute(steps.request(archive, "merge", epoch, work), WorkResult.Merged.class));
     };
   }
 
@@ -245,8 +248,8 @@ final class FlowScripts {
       return steps.reserved(
           OperationKind.DELETE_POINT,
           epoch ->
-              steps.carryOut(
-                  steps.order(archive, "delete-point", epoch, work),
+              steps.execute(
+                  steps.request(archive, "delete-point", epoch, work),
                   WorkResult.PointDeleted.class));
     };
   }
@@ -255,28 +258,33 @@ final class FlowScripts {
   StoredRun.Script replicate(String from, String to, long bytesPerSecondMax) {
     Work work = Brief.replicate(to, bytesPerSecondMax);
     return steps ->
-        steps.carryOut(steps.order(from, "replicate", 0, work), WorkResult.Replicated.class);
+        steps.execute(steps.request(from, "replicate", 0, work), WorkResult.Replicated.class);
   }
 
   StoredRun.Script setRetention(String volume, String archive, RetentionPolicy policy) {
     var set = new Work.SetRetention(Optional.of(policy), Optional.empty());
     return steps ->
-        steps.carryOut(
-            steps.order(
-                archive, "set-retention", 0, set.with(grant(steps, "retain", set.target()))),
+        steps.execute(
+            steps.request(
+                archive,
+                "set-retention",
+                0,
+                set.withGrant(grant(steps, "retain", set.grantTarget()))),
             WorkResult.RetentionSet.class);
   }
 
   StoredRun.Script retain(String archive) {
     return steps ->
-        steps.carryOut(
-            steps.order(archive, "retain", 0, new Work.Retain()), WorkResult.Retained.class);
+        steps.execute(
+            steps.request(archive, "retain", 0, new Work.Retain()), WorkResult.Retained.class);
   }
 
   /** The points that the archive would remove. */
   StoredRun.Script planRetention(String volume, String archive) {
     Command plan = Command.PlanRetention.of(volume);
-    return steps -> steps.step("plan", () -> steps.ask(archive, plan, Reply.Fates.class).summary());
+    return steps ->
+        steps.step(
+            "plan", () -> steps.ask(archive, plan, Reply.RemovalDecisionList.class).summary());
   }
 
   /** All points of the volume at an archive, including dirty ones. */
@@ -285,13 +293,13 @@ final class FlowScripts {
   }
 
   private static List<Point> allPoints(Execution steps, String volume, String archive)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     List<Point> points = new ArrayList<>();
     Optional<Command.ListPoints> ask = Optional.of(new Command.ListPoints(volume));
     while (ask.isPresent()) {
       Reply.Points page = steps.ask(archive, ask.get(), Reply.Points.class);
       points.addAll(page.points());
-      ask = ask.get().next(page);
+      ask = ask.get().nextPage(page);
     }
     return points;
   }
@@ -325,16 +333,16 @@ final class FlowScripts {
   }
 
   private static Optional<String> missing(Execution steps, String volume, String archive)
-      throws IOException, RefusedException, InterruptedException {
+      throws IOException, BackstayException, InterruptedException {
     return steps.ask(archive, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
-        .filter(facts -> facts.volume().equals(volume))
-        .flatMap(facts -> facts.chain().stream())
+        .filter(info -> info.volume().equals(volume))
+        .flatMap(info -> info.chain().stream())
         .flatMap(chain -> chain.missing().stream())
         .findFirst();
   }
 
   /** Ignores unreachable servers. */
-  private static String kicked(Execution steps, String server, ProtectionRecord record)
+  private static String kicked(Execution steps, String server, VolumeRecord record)
       throws InterruptedException {
     try {
       return steps.call(server, new Command.Kick(record.volume())).toString();
@@ -343,7 +351,7 @@ final class FlowScripts {
     }
   }
 
-  StoredRun.Script kick(ProtectionRecord record) {
+  StoredRun.Script kick(VolumeRecord record) {
     List<String> servers = new ArrayList<>(record.shipping().orElseThrow().proxies());
     servers.add(record.storage());
     return steps -> {

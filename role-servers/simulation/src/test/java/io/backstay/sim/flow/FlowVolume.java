@@ -1,8 +1,8 @@
 package io.backstay.sim.flow;
 
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ReleaseOn;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.VolumeRecord;
 import io.backstay.sim.log.Mirror;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,7 +19,7 @@ import java.util.function.LongSupplier;
 
 /** A volume of the group, with everything that was promised about it. */
 final class FlowVolume {
-  private final ProtectionRecord first;
+  private final VolumeRecord first;
   private final List<Leg> legs = new ArrayList<>();
   private final Optional<Mirror> mirror;
   private final Listings listings;
@@ -32,16 +32,16 @@ final class FlowVolume {
   /** Archives that were added or removed later. */
   private final Set<String> moved = new HashSet<>();
 
-  private ProtectionRecord record;
+  private VolumeRecord record;
   private boolean waitsForArchives;
 
   /**
    * @param standby a second storage that its clients also write to (rule R8)
    */
-  FlowVolume(ProtectionRecord first, Optional<String> standby, LongSupplier nanos) {
+  FlowVolume(VolumeRecord first, Optional<String> standby, LongSupplier nanos) {
     this.first = first;
     this.record = first;
-    this.waitsForArchives = releaseOn(first) == ReleaseOn.ARCHIVE;
+    this.waitsForArchives = releaseOn(first) == LogReleasePolicy.ARCHIVE;
     legs.add(new Leg(name(), first.storage(), first.sizeBytes(), nanos));
     standby.ifPresent(one -> legs.add(new Leg(name(), one, first.sizeBytes(), nanos)));
     this.mirror =
@@ -54,22 +54,22 @@ final class FlowVolume {
   }
 
   /** The first record, with all proxies of the group. */
-  ProtectionRecord first() {
+  VolumeRecord first() {
     return first;
   }
 
   /** The newest record that the catalog has reported. */
-  ProtectionRecord record() {
+  VolumeRecord record() {
     return record;
   }
 
   /** Called when the catalog reports a record. */
-  void isUnder(ProtectionRecord told) {
-    if (told.version() < record.version()) return;
-    for (String archive : first.copies())
-      if (record.archives().contains(archive) != told.archives().contains(archive))
+  void isUnder(VolumeRecord notified) {
+    if (notified.version() < record.version()) return;
+    for (String archive : first.allArchives())
+      if (record.archives().contains(archive) != notified.archives().contains(archive))
         moved.add(archive);
-    record = told;
+    record = notified;
   }
 
   /**
@@ -79,13 +79,13 @@ final class FlowVolume {
     return first.archives().contains(archive) && !moved.contains(archive);
   }
 
-  private static ReleaseOn releaseOn(ProtectionRecord record) {
+  private static LogReleasePolicy releaseOn(VolumeRecord record) {
     return record.shipping().orElseThrow().releaseOn();
   }
 
   /** Called when the volume may use these settings from now on. */
-  void mayHave(ProtectionRecord settings) {
-    waitsForArchives &= releaseOn(settings) == ReleaseOn.ARCHIVE;
+  void mayHave(VolumeRecord settings) {
+    waitsForArchives &= releaseOn(settings) == LogReleasePolicy.ARCHIVE;
   }
 
   /** Whether the log has always been kept until the archives had it, not just a proxy (rule X1). */

@@ -1,7 +1,7 @@
 package io.backstay.sim.flow;
 
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
+import io.backstay.model.VolumeRecord;
 import io.backstay.server.GroupKeys;
 import io.backstay.sim.Chaos;
 import io.backstay.sim.DirectMemory;
@@ -42,7 +42,7 @@ import java.util.stream.Stream;
 public final class FlowWorld {
   private static final GroupKeys KEYS = new GroupKeys();
   private static final long STEPS_MAX = 1_500_000;
-  private static final long LOOK_EVERY_STEPS = 1_000;
+  private static final long POLL_INTERVAL_STEPS = 1_000;
   private static final Duration ACTING_MAX = Duration.ofHours(8);
   private static final Duration ENDS_WITHIN = Duration.ofHours(3);
   private static final Duration SERVED_WITHIN = Duration.ofMinutes(2);
@@ -117,7 +117,7 @@ public final class FlowWorld {
     group.wire().beforeEachOperation(chaos::beforeNetwork);
     group.onBegin(this::begins);
     this.engine = new Engine(group);
-    for (ProtectionRecord record : landscape.volumes()) {
+    for (VolumeRecord record : landscape.volumes()) {
       Optional<String> standby = Optional.ofNullable(landscape.standbys().get(record.volume()));
       volumes.add(new FlowVolume(record, standby, scheduler::nanos));
     }
@@ -245,7 +245,7 @@ public final class FlowWorld {
       throw new Violation("9", "nothing can happen any more\n" + scheduler.stacks());
     if (!promises.violations().isEmpty()) throw promises.violations().getFirst();
     if (!scheduler.escaped().isEmpty()) throw new EscapedException(scheduler.escaped().getFirst());
-    if (scheduler.steps() % LOOK_EVERY_STEPS == 0) custody.look();
+    if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) custody.poll();
     DirectMemory.keepFree();
     if (scheduler.steps() > STEPS_MAX)
       throw new Violation("9", "it has no end\n" + scheduler.stacks());
@@ -299,12 +299,12 @@ public final class FlowWorld {
     customers.forEach(Customers::rest);
     loans.takeTime();
     settlement.settle(volumes, length.restoresMax());
-    custody.look();
+    custody.poll();
     settlement.lend(volumes);
     group.nodes().forEach(faults::losePower);
     settlement.settle(volumes, Math.max(1, length.restoresMax() / 2));
     settlement.collect();
-    custody.look();
+    custody.poll();
   }
 
   private void makeDevices() throws IOException {

@@ -4,7 +4,7 @@ import io.backstay.model.Cut;
 import io.backstay.sim.Violation;
 import io.backstay.sim.log.Moments;
 import io.backstay.sim.log.VolumeHistory;
-import io.backstay.sim.log.VolumeHistory.Stretch;
+import io.backstay.sim.log.VolumeHistory.Extent;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LogPosition;
 import io.backstay.storage.log.LoggedVolume;
@@ -28,7 +28,7 @@ final class GidHistory {
   private final Map<Integer, Ended> ended = new HashMap<>();
   private final Map<Integer, Long> released = new HashMap<>();
   private int session;
-  private int looks;
+  private int polls;
   private int snapshots;
   private int overflows;
 
@@ -48,7 +48,7 @@ final class GidHistory {
     private boolean isPromised;
     private boolean mayBeMerged;
     private Optional<long[]> image = Optional.empty();
-    private List<Stretch> moments = List.of();
+    private List<Extent> moments = List.of();
   }
 
   /**
@@ -119,13 +119,13 @@ final class GidHistory {
   }
 
   /** Checks the volume's own reports, on a thread of its process. */
-  void look(LoggedVolume served) {
-    int mine = ++looks;
+  void poll(LoggedVolume served) {
+    int mine = ++polls;
     LogPosition before = served.position();
     LogHistory now = served.history();
     LogPosition after = served.position();
     // A later check has started meanwhile.
-    if (mine != looks) return;
+    if (mine != polls) return;
     int number = now.session().number();
     if (number < session)
       throw new Violation("M2", "%s is in %s after %d".formatted(volume, now.session(), session));
@@ -136,11 +136,11 @@ final class GidHistory {
         throw new Violation("M1", "%s is not durable yet: %s".formatted(cut, after));
     }
     if (now.session().isLocal()) return;
-    if (now.givenUp().isPresent()) givenUp(number, now.givenUp().get());
+    if (now.discarded().isPresent()) givenUp(number, now.discarded().get());
     else if (!ended.containsKey(number)) released.merge(number, before.oldest(), Math::max);
   }
 
-  private void givenUp(int number, LogHistory.GivenUp mark) {
+  private void givenUp(int number, LogHistory.DiscardedLog mark) {
     if (!ended.containsKey(number)) overflows++;
     ended.put(number, new Ended(OptionalLong.of(mark.sentUpTo())));
   }
@@ -243,7 +243,7 @@ final class GidHistory {
   }
 
   private Violation never(long gid, long[] image, String where, long floor, long ceiling) {
-    List<Stretch> ever = history.momentsOf(image, 0, history.asked());
+    List<Extent> ever = history.momentsOf(image, 0, history.asked());
     return new Violation(
         "3",
         "gid %d of %s, %s, %s, differs from the volume from moment %d to %d; it was equal at %s; %s"
@@ -260,15 +260,15 @@ final class GidHistory {
 
   /** Whether the point may show the volume at this time. */
   boolean mayBe(long gid, long nanos) {
-    Stretch then = Moments.at(history, nanos);
+    Extent then = Moments.at(history, nanos);
     return momentsOf(gid).stream()
         .anyMatch(one -> one.first() <= then.last() && then.first() <= one.last());
   }
 
-  private List<Stretch> momentsOf(long gid) {
+  private List<Extent> momentsOf(long gid) {
     Generation known = of(gid);
     if (known.image.isPresent()) return known.moments;
-    return List.of(new Stretch(floor(gid), Math.min(ceiling(gid), history.asked())));
+    return List.of(new Extent(floor(gid), Math.min(ceiling(gid), history.asked())));
   }
 
   private long floor(long gid) {
@@ -289,8 +289,8 @@ final class GidHistory {
       long least = moment;
       moment =
           one.getValue().moments.stream()
-              .filter(stretch -> stretch.last() >= least)
-              .mapToLong(stretch -> Math.max(least, stretch.first()))
+              .filter(extent -> extent.last() >= least)
+              .mapToLong(extent -> Math.max(least, extent.first()))
               .findFirst()
               .orElseThrow(() ->
                   new Violation(

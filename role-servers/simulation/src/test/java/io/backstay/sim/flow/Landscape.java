@@ -1,12 +1,12 @@
 package io.backstay.sim.flow;
 
 import io.backstay.model.Compression;
-import io.backstay.model.LogPlan;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ReleaseOn;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.sim.SimulatedGroup.Seat;
 import io.backstay.sim.SimulatedNode;
 import io.backstay.twin.Brief;
@@ -24,10 +24,7 @@ import java.util.random.RandomGenerator;
  * @param uniform whether all client requests are alike
  */
 record Landscape(
-    List<Seat> seats,
-    List<ProtectionRecord> volumes,
-    Map<String, String> standbys,
-    boolean uniform) {
+    List<Seat> seats, List<VolumeRecord> volumes, Map<String, String> standbys, boolean uniform) {
   private static final int BLOCK_BYTES = 4096;
 
   /** More than the size of a log device without its ring. */
@@ -44,12 +41,12 @@ record Landscape(
     for (String name : storages) seats.add(new Seat("n" + name, Role.STORAGE, name));
     for (String name : archives) seats.add(new Seat("n" + name, Role.ARCHIVE, name));
     for (String name : proxies) seats.add(new Seat("n" + name, Role.PROXY, name));
-    List<ProtectionRecord> volumes = new ArrayList<>();
+    List<VolumeRecord> volumes = new ArrayList<>();
     int many = 1 + random.nextInt(2);
     for (int i = 0; i < many; i++)
       volumes.add(volume("v" + i, storages.get(i % storages.size()), proxies, archives, random));
     Map<String, String> standbys = new TreeMap<>();
-    for (ProtectionRecord volume : volumes)
+    for (VolumeRecord volume : volumes)
       storages.stream()
           .filter(storage -> !storage.equals(volume.storage()))
           .forEach(storage -> standbys.put(volume.volume(), storage));
@@ -62,7 +59,7 @@ record Landscape(
     return names;
   }
 
-  private static ProtectionRecord volume(
+  private static VolumeRecord volume(
       String name,
       String storage,
       List<String> proxies,
@@ -72,19 +69,19 @@ record Landscape(
     String place = own ? SimulatedNode.STATE + "/volumes/" + name : "/dev/" + name;
     int tail = TAIL_BYTES_MIN << random.nextInt(2);
     long log = SUPER_BYTES + 4L * tail + BLOCK_BYTES * random.nextLong(200);
-    LogPlan plan =
-        new LogPlan(
+    WriteLogConfig plan =
+        new WriteLogConfig(
             place + (own ? "/log-device" : "-log"),
             log,
             tail,
-            random.nextInt(4) == 0 ? OnLogFull.BLOCK : OnLogFull.OVERFLOW,
+            random.nextInt(4) == 0 ? LogFullPolicy.BLOCK : LogFullPolicy.OVERFLOW,
             1 + random.nextInt(8));
     List<String> itsProxies = shuffled(proxies, random);
     List<String> copies = shuffled(archives, random);
     boolean isReplica = copies.size() > 1 && random.nextBoolean();
     List<String> itsArchives = isReplica ? copies.subList(0, 1) : copies;
-    ProtectionRecord record =
-        ProtectionRecord.builder()
+    VolumeRecord record =
+        VolumeRecord.builder()
             .version(1)
             .volume(name)
             .kind(VolumeKind.LOGGED)
@@ -98,7 +95,7 @@ record Landscape(
                 Optional.of(
                     Brief.shipping(
                         itsProxies,
-                        random.nextInt(3) == 0 ? ReleaseOn.ARCHIVE : ReleaseOn.PROXY,
+                        random.nextInt(3) == 0 ? LogReleasePolicy.ARCHIVE : LogReleasePolicy.PROXY,
                         Compression.DEFAULT,
                         random.nextInt(6) == 0 ? 64 << 10 : 0)))
             .build();

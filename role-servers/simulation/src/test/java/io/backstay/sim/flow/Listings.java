@@ -59,10 +59,10 @@ final class Listings {
    *
    * @param before the points that it had listed before the request
    */
-  void told(String archive, List<Long> before, List<Point> told) {
+  void notified(String archive, List<Long> before, List<Point> notified) {
     AtArchive one = at(archive);
     NavigableSet<Long> clean = new TreeSet<>();
-    for (Point point : told) {
+    for (Point point : notified) {
       if (!point.clean()) continue;
       clean.add(point.gid());
       requireSame(archive, point);

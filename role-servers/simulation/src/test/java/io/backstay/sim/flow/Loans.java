@@ -3,7 +3,7 @@ package io.backstay.sim.flow;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.OperationKind;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.sim.Engine;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedServer;
@@ -24,7 +24,7 @@ import java.util.random.RandomGenerator;
  * until the export is closed.
  */
 final class Loans {
-  private static final Duration LOOK = Duration.ofSeconds(2);
+  private static final Duration POLL = Duration.ofSeconds(2);
 
   /** An archive must serve its exports again within this time after it starts. */
   private static final Duration SERVED_WITHIN = Duration.ofMinutes(2);
@@ -98,7 +98,7 @@ final class Loans {
         }
         if (served.isEmpty() && loan.archive().servesSince(SERVED_WITHIN) && !loan.mayFail())
           throw new Violation("6", loan + " is not served any more");
-        group.scheduler().sleep(random.nextLong(LOOK.toNanos()) + 1);
+        group.scheduler().sleep(random.nextLong(POLL.toNanos()) + 1);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -108,10 +108,10 @@ final class Loans {
   /** Uses the export during one process of its archive. */
   private void borrow(Loan loan, Export export) {
     SimulatedServer.Life life = loan.archive().life().orElseThrow();
-    Time time = new SimulatedTime(group.scheduler(), life.process(), () -> 0);
-    Borrower borrower = new Borrower(group, promises, loan, export, time);
+    Env env = new SimulatedTime(group.scheduler(), life.process(), () -> 0);
+    Borrower borrower = new Borrower(group, promises, loan, export, env);
     loan.usedBy(life.process());
-    time.fork(
+    env.fork(
         "borrower of " + loan.name(),
         () -> {
           try {
@@ -128,12 +128,12 @@ final class Loans {
   private void giveBack(Loan loan, boolean open, long untilNanos) {
     try {
       while (open && !hurry && group.scheduler().nanos() < untilNanos)
-        group.scheduler().sleep(LOOK.toNanos());
+        group.scheduler().sleep(POLL.toNanos());
       // The point must exist while it is exported: the answer is checked against this.
       if (open)
         start("list", loan, scripts.points(loan.volume().name(), loan.archive().name())).await();
       loan.close();
-      while (loan.isUsed()) group.scheduler().sleep(LOOK.toNanos());
+      while (loan.isUsed()) group.scheduler().sleep(POLL.toNanos());
       if (open) loan.volume().listings().returned(loan.archive().name(), loan.gid());
       close(loan);
       loan.giveBack();

@@ -1,22 +1,22 @@
 package io.backstay.sim.flow;
 
 import io.backstay.model.Bytes;
-import io.backstay.model.LogPlan;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
+import io.backstay.model.ShippingSettings;
 import io.backstay.model.Standby;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedServer;
 import io.backstay.sim.SimulationResult;
 import io.backstay.sim.StoredRun;
 import io.backstay.sim.Violation;
 import io.backstay.wire.Command;
-import io.backstay.wire.HashRanges;
+import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
 import io.backstay.wire.Reply;
@@ -38,8 +38,8 @@ import java.util.random.RandomGenerator;
  * product. After a failure, the remaining steps are skipped.
  */
 final class Movers {
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
-  private static final int LOOKS_MAX = 60;
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+  private static final int POLLS_MAX = 60;
   private static final int STEPS_MAX = 6;
 
   private final SimulatedGroup group;
@@ -87,10 +87,10 @@ final class Movers {
   private boolean change(
       String what,
       FlowVolume volume,
-      UnaryOperator<ProtectionRecord> change,
-      Function<ProtectionRecord, List<String>> told)
+      UnaryOperator<VolumeRecord> change,
+      Function<VolumeRecord, List<String>> notified)
       throws InterruptedException {
-    StoredRun.Script script = scripts.setVolume(volume.name(), change, told);
+    StoredRun.Script script = scripts.setVolume(volume.name(), change, notified);
     return done(what, volume, OperationKind.SET_VOLUME, script);
   }
 
@@ -109,10 +109,10 @@ final class Movers {
       throw new IllegalStateException("no standby at " + storage);
   }
 
-  private static Standby standby(ProtectionRecord record, String storage, String place) {
+  private static Standby standby(VolumeRecord record, String storage, String place) {
     var log = record.log().orElseThrow();
     var own =
-        new LogPlan(
+        new WriteLogConfig(
             place + "log-device", log.sizeBytes(), log.tailBytes(), log.onFull(), log.cutSeconds());
     return new Standby(storage, place + "data", own, null, false);
   }
@@ -142,9 +142,9 @@ final class Movers {
     return true;
   }
 
-  private static ProtectionRecord succeeding(ProtectionRecord now, String to) {
+  private static VolumeRecord succeeding(VolumeRecord now, String to) {
     List<Standby> next =
-        now.standbys().stream().map(one -> one.succeeding(one.storage().equals(to))).toList();
+        now.standbys().stream().map(one -> one.withSuccessor(one.storage().equals(to))).toList();
     return next.equals(now.standbys()) ? now : now.withStandbys(next);
   }
 
@@ -156,24 +156,24 @@ final class Movers {
   private boolean backUp(FlowVolume volume, String storage) throws InterruptedException {
     String archive = volume.record().primary();
     StoredRun run = operators.hash(volume, storage, archive);
-    if (isRefused(run, RefusalCode.LOG_INTACT)) return true;
-    if (isRefused(run, RefusalCode.NEEDS_FULL_BACKUP))
+    if (isRefused(run, ErrorCode.LOG_INTACT)) return true;
+    if (isRefused(run, ErrorCode.NEEDS_FULL_BACKUP))
       run = operators.backUp(volume, storage, archive);
     return run.outcome().orElseThrow() instanceof SimulationResult.Done(WorkResult.BackedUp done)
         && isListed(volume, archive, done.gid());
   }
 
-  private static boolean isRefused(StoredRun run, RefusalCode code) {
-    return run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == code;
+  private static boolean isRefused(StoredRun run, ErrorCode code) {
+    return run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+        && error.code() == code;
   }
 
   private boolean isListed(FlowVolume volume, String archive, long gid)
       throws InterruptedException {
-    for (int look = 0; look < LOOKS_MAX; look++) {
+    for (int poll = 0; poll < POLLS_MAX; poll++) {
       if (operators.list(volume, archive).stream()
           .anyMatch(point -> point.clean() && point.gid() == gid)) return true;
-      group.scheduler().sleep(LOOK_EVERY.toNanos());
+      group.scheduler().sleep(POLL_INTERVAL.toNanos());
     }
     return false;
   }
@@ -192,12 +192,13 @@ final class Movers {
     String from = leaving;
     String to = archives.stream().filter(one -> !one.equals(from)).findFirst().orElseThrow();
     for (int step = 0; step < STEPS_MAX; step++) {
-      ProtectionRecord record = volume.record();
-      if (!record.copies().contains(leaving) || !leaveStep(volume, record, leaving, to)) return;
+      VolumeRecord record = volume.record();
+      if (!record.allArchives().contains(leaving) || !leaveStep(volume, record, leaving, to))
+        return;
     }
   }
 
-  private boolean leaveStep(FlowVolume volume, ProtectionRecord record, String leaving, String to)
+  private boolean leaveStep(FlowVolume volume, VolumeRecord record, String leaving, String to)
       throws InterruptedException {
     boolean getsLog = record.archives().contains(leaving);
     if (getsLog && !record.archives().contains(to)) return synchronize(volume, to);
@@ -215,9 +216,9 @@ final class Movers {
    * R5).
    */
   private boolean synchronize(FlowVolume volume, String to) throws InterruptedException {
-    ProtectionRecord record = volume.record();
+    VolumeRecord record = volume.record();
     String from = record.primary();
-    boolean known = record.copies().contains(to) || introduce(volume, to);
+    boolean known = record.allArchives().contains(to) || introduce(volume, to);
     return known
         && isDone(operators.curators().replicate(volume, from, to, 0))
         && change(
@@ -231,7 +232,7 @@ final class Movers {
 
   /** Adds the volume to this archive, and notifies the primary archive. */
   boolean introduce(FlowVolume volume, String archive) throws InterruptedException {
-    ProtectionRecord record = volume.record();
+    VolumeRecord record = volume.record();
     return done(
         "introduce",
         volume,
@@ -239,7 +240,7 @@ final class Movers {
         scripts.introduce(
             volume.name(),
             archive,
-            now -> now.copies().contains(archive) ? now : now.withReplica(archive),
+            now -> now.allArchives().contains(archive) ? now : now.withReplica(archive),
             List.of(record.primary(), record.storage())));
   }
 
@@ -264,7 +265,7 @@ final class Movers {
   }
 
   private void drainProxy(FlowVolume volume) throws InterruptedException {
-    Shipping now = volume.record().shipping().orElseThrow();
+    ShippingSettings now = volume.record().shipping().orElseThrow();
     if (now.proxies().size() < 2) return;
     String leaving = now.proxies().get(random.nextInt(now.proxies().size()));
     boolean left =
@@ -285,29 +286,29 @@ final class Movers {
     return !volume.record().shipping().orElseThrow().proxies().contains(proxy);
   }
 
-  private static ProtectionRecord without(ProtectionRecord record, String proxy) {
-    Shipping now = record.shipping().orElseThrow();
+  private static VolumeRecord without(VolumeRecord record, String proxy) {
+    ShippingSettings now = record.shipping().orElseThrow();
     List<String> proxies = new ArrayList<>(now.proxies());
     if (!proxies.remove(proxy) || proxies.isEmpty()) return record;
     List<String> former = new ArrayList<>(now.allProxies());
     former.removeAll(proxies);
     return record.withSettings(
         record.log().orElseThrow(),
-        new Shipping(
+        new ShippingSettings(
             proxies, now.releaseOn(), now.compression(), now.bytesPerSecondMax(), 0L, former));
   }
 
   private boolean owesNothing(FlowVolume volume, String proxy) throws InterruptedException {
-    for (int look = 0; look < LOOKS_MAX; look++) {
+    for (int poll = 0; poll < POLLS_MAX; poll++) {
       if (spool(volume, proxy)
-          .filter(spool -> spool.diffs() == 0 && spool.taking().isEmpty())
+          .filter(spool -> spool.diffs() == 0 && spool.receivingSession().isEmpty())
           .isPresent()) return true;
-      group.scheduler().sleep(LOOK_EVERY.toNanos());
+      group.scheduler().sleep(POLL_INTERVAL.toNanos());
     }
     return false;
   }
 
-  private Optional<Reply.SpoolFacts> spool(FlowVolume volume, String proxy)
+  private Optional<Reply.SpoolInfo> spool(FlowVolume volume, String proxy)
       throws InterruptedException {
     try {
       Reply reply = group.operators().call(proxy, new Command.ListVolumes());
@@ -329,7 +330,7 @@ final class Movers {
     int ranges = (int) (volume.first().sizeBytes() / Message.ImageChunk.RANGE_BYTES) + 1;
     Set<List<Bytes>> all = new HashSet<>();
     for (Leg leg : volume.legs()) {
-      var ask = new HashRanges(volume.name(), 0, ranges, false);
+      var ask = new ComputeRangeHashes(volume.name(), 0, ranges, false);
       try {
         if (!(group.operators().call(leg.storage(), ask) instanceof RangeHashes answer))
           return false;
@@ -343,7 +344,7 @@ final class Movers {
 
   /** Completes interrupted changes. */
   void settle(FlowVolume volume) throws InterruptedException {
-    while (!isCatalogRead()) group.scheduler().sleep(LOOK_EVERY.toNanos());
+    while (!isCatalogRead()) group.scheduler().sleep(POLL_INTERVAL.toNanos());
     boolean halfway = volume.record().standbys().stream().anyMatch(Standby::successor);
     if (halfway && !giveUp(volume))
       throw new Violation(

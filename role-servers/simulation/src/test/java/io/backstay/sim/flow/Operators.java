@@ -1,10 +1,10 @@
 package io.backstay.sim.flow;
 
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.Chaos;
 import io.backstay.sim.Engine;
@@ -29,17 +29,17 @@ final class Operators {
   /**
    * No run may end with one of these codes, whatever the faults are: they mean wrong data or a bug.
    */
-  private static final Set<RefusalCode> NEVER =
+  private static final Set<ErrorCode> NEVER =
       EnumSet.of(
-          RefusalCode.CORRUPT,
-          RefusalCode.VERIFICATION_FAILED,
-          RefusalCode.VERSION_CONFLICT,
-          RefusalCode.BAD_INPUT,
-          RefusalCode.GRANT_REQUIRED,
-          RefusalCode.TARGET_CHANGED,
-          RefusalCode.NOT_EMPTY,
-          RefusalCode.TOO_SMALL,
-          RefusalCode.UNKNOWN_VOLUME);
+          ErrorCode.CORRUPT,
+          ErrorCode.VERIFICATION_FAILED,
+          ErrorCode.VERSION_CONFLICT,
+          ErrorCode.BAD_INPUT,
+          ErrorCode.GRANT_REQUIRED,
+          ErrorCode.TARGET_CHANGED,
+          ErrorCode.NOT_EMPTY,
+          ErrorCode.TOO_SMALL,
+          ErrorCode.UNKNOWN_VOLUME);
 
   private static final Duration EXPORTED_FOR = Duration.ofMinutes(20);
   private static final int LISTED_WITHIN_TRIES = 5;
@@ -108,7 +108,7 @@ final class Operators {
   }
 
   private void set(FlowVolume volume) throws InterruptedException {
-    UnaryOperator<ProtectionRecord> next = settings.next(volume.first());
+    UnaryOperator<VolumeRecord> next = settings.next(volume.first());
     volume.mayHave(next.apply(volume.record()));
     ended(
         start(
@@ -123,7 +123,7 @@ final class Operators {
       curators.act(volume);
       return;
     }
-    String archive = any(volume.record().copies());
+    String archive = any(volume.record().allArchives());
     String fed = any(volume.record().archives());
     List<Long> gids = volume.listings().of(archive);
     int choice = random.nextInt(100);
@@ -158,8 +158,8 @@ final class Operators {
                 OperationKind.SNAPSHOT,
                 scripts.snapshot(volume.record(), label)));
     boolean follows =
-        !(run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-            && refusal.code() == RefusalCode.NOT_PROTECTED);
+        !(run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+            && error.code() == ErrorCode.NOT_PROTECTED);
     if (!follows) protectAgain(volume, any(volume.record().archives()));
     return run;
   }
@@ -280,8 +280,8 @@ final class Operators {
 
   private void requireThere(StoredRun run, FlowVolume volume, String archive, long gid) {
     boolean gone =
-        run.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-            && refusal.code() == RefusalCode.POINT_NOT_FOUND;
+        run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+            && error.code() == ErrorCode.POINT_NOT_FOUND;
     if (gone && !promises.mayBeGone(archive, volume, gid))
       throw new Violation(
           "3",
@@ -359,16 +359,16 @@ final class Operators {
     run.await();
     String what = run.workflowId().substring(0, run.workflowId().indexOf('/'));
     promises.count(what + " " + word(run.outcome().orElseThrow()));
-    if (run.outcome().get() instanceof SimulationResult.Refused(Refusal refusal)
-        && NEVER.contains(refusal.code()))
-      throw new Violation("9", "%s ended as %s".formatted(run, refusal));
+    if (run.outcome().get() instanceof SimulationResult.Refused(ErrorInfo error)
+        && NEVER.contains(error.code()))
+      throw new Violation("9", "%s ended as %s".formatted(run, error));
     return run;
   }
 
   private static String word(SimulationResult outcome) {
     return switch (outcome) {
       case SimulationResult.Done done -> "done";
-      case SimulationResult.Refused(Refusal refusal) -> refusal.code().word();
+      case SimulationResult.Refused(ErrorInfo error) -> error.code().externalName();
       case SimulationResult.Cancelled cancelled -> "cancelled";
       case SimulationResult.Terminated terminated -> "terminated";
     };

@@ -1,9 +1,9 @@
 package io.backstay.sim.flow;
 
-import io.backstay.model.Exclusion;
+import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationReport;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Signed;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.Violation;
 import io.backstay.sim.Witness;
@@ -79,7 +79,7 @@ final class Promises implements Witness {
 
   @Override
   public Before asked(String server, Peer by, Command command) {
-    if (command instanceof Command.Start start) {
+    if (command instanceof Command.StartOperation start) {
       FlowVolume volume = volumes.get(start.volume());
       volume
           .at(server)
@@ -93,7 +93,7 @@ final class Promises implements Witness {
       return new Before(nanos.getAsLong(), 0, 0, false, listed);
     }
     long epoch =
-        command instanceof Command.Start start
+        command instanceof Command.StartOperation start
             ? epochs.getOrDefault(server + " " + start.volume(), 0L)
             : 0;
     return new Before(nanos.getAsLong(), epoch, 0, false);
@@ -111,7 +111,7 @@ final class Promises implements Witness {
   private void hear(String server, Peer to, Command command, Before before, Reply reply) {
     switch (reply) {
       case Reply.Operation(OperationReport report) -> {
-        if (command instanceof Command.Start start) started(server, start, before);
+        if (command instanceof Command.StartOperation start) started(server, start, before);
         reported(server, report);
       }
       case Reply.Operations(List<OperationReport> reports) ->
@@ -120,27 +120,28 @@ final class Promises implements Witness {
         Command.ListPoints list = (Command.ListPoints) command;
         boolean all =
             list.fromGid() == 0 && list.newest() == 0 && !page.more() && seesAll.test(server);
-        if (all) volumes.get(list.volume()).listings().told(server, before.points(), page.points());
+        if (all)
+          volumes.get(list.volume()).listings().notified(server, before.points(), page.points());
       }
-      case Reply.SessionAgreed(int number, long firstGid) ->
+      case Reply.SessionNegotiated(int number, long firstGid) ->
           volumes
-              .get(((Command.AgreeSession) command).volume())
+              .get(((Command.NegotiateSession) command).volume())
               .agreed(to.name(), number, firstGid);
-      case Reply.SignedRecord(Signed signed) -> isUnder(signed);
-      case Reply.CatalogRecords records -> records.protections().forEach(this::isUnder);
-      case Reply.Refused refused -> count(refused.refusal().code().word());
+      case Reply.SignedRecord(SignedContent signed) -> isUnder(signed);
+      case Reply.CatalogRecords records -> records.volumeRecords().forEach(this::isUnder);
+      case Reply.Refused refused -> count(refused.error().code().externalName());
       default -> {}
     }
   }
 
-  private void isUnder(Signed signed) {
-    ProtectionRecord record = FlowScripts.read(signed);
+  private void isUnder(SignedContent signed) {
+    VolumeRecord record = FlowScripts.read(signed);
     volumes.get(record.volume()).isUnder(record);
   }
 
-  private void started(String server, Command.Start start, Before before) {
+  private void started(String server, Command.StartOperation start, Before before) {
     boolean first = known.add(server + " " + start.operation());
-    if (!Exclusion.reserves(start.work().kind())) return;
+    if (!ConcurrencyRules.needsReservation(start.work().kind())) return;
     if (first && start.epoch() < before.epoch())
       violated(
           "8",
@@ -150,14 +151,14 @@ final class Promises implements Witness {
   }
 
   private void reported(String server, OperationReport report) {
-    if (report.running() || report.state() == OperationReport.State.PARKED) return;
+    if (report.isRunning() || report.state() == OperationReport.State.PARKED) return;
     String key = server + " " + report.operation();
     String end =
         "%s %s %s"
             .formatted(
                 report.state(),
                 Cbor.hash(report.result()),
-                report.refusal().map(r -> r.code().word()).orElse(""));
+                report.error().map(r -> r.code().externalName()).orElse(""));
     String earlier = ended.putIfAbsent(key, end);
     if (earlier != null && !earlier.equals(end))
       violated("5", "%s ended as %s and then as %s".formatted(key, earlier, end));

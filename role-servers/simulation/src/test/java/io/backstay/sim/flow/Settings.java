@@ -1,10 +1,10 @@
 package io.backstay.sim.flow;
 
 import io.backstay.model.Compression;
-import io.backstay.model.LogPlan;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ReleaseOn;
-import io.backstay.model.Shipping;
+import io.backstay.model.LogReleasePolicy;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -34,21 +34,22 @@ final class Settings {
    *
    * @param first the volume's first record, with all proxies of the group
    */
-  UnaryOperator<ProtectionRecord> next(ProtectionRecord first) {
+  UnaryOperator<VolumeRecord> next(VolumeRecord first) {
     List<String> proxies = someOf(first.shipping().orElseThrow().proxies());
-    ReleaseOn releaseOn = random.nextInt(3) == 0 ? ReleaseOn.ARCHIVE : ReleaseOn.PROXY;
+    LogReleasePolicy releasePolicy =
+        random.nextInt(3) == 0 ? LogReleasePolicy.ARCHIVE : LogReleasePolicy.PROXY;
     Compression compression = random.nextBoolean() ? Compression.NONE : Compression.DEFAULT;
     long rate = random.nextInt(6) == 0 ? 64 << 10 : 0;
     int cutSeconds = 1 + random.nextInt(8);
-    int one = random.nextInt(first.copies().size());
+    int one = random.nextInt(first.allArchives().size());
     return now -> {
-      String primary = now.copies().get(one % now.copies().size());
-      LogPlan log = now.log().orElseThrow();
+      String primary = now.allArchives().get(one % now.allArchives().size());
+      WriteLogConfig log = now.log().orElseThrow();
       List<String> former = former(now.shipping().orElseThrow(), proxies);
-      ProtectionRecord next =
+      VolumeRecord next =
           now.withSettings(
-              log.with(log.onFull(), cutSeconds),
-              new Shipping(proxies, releaseOn, compression, rate, 0L, former));
+              log.withOptions(log.onFull(), cutSeconds),
+              new ShippingSettings(proxies, releasePolicy, compression, rate, 0L, former));
       // From now on, the log also goes to that archive, even if it is missing data (rule R6).
       return primary.equals(now.primary())
           ? next
@@ -56,7 +57,7 @@ final class Settings {
     };
   }
 
-  private static List<String> former(Shipping now, List<String> proxies) {
+  private static List<String> former(ShippingSettings now, List<String> proxies) {
     return now.allProxies().stream().filter(proxy -> !proxies.contains(proxy)).toList();
   }
 

@@ -3,9 +3,9 @@ package io.backstay.sim.flow;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.chain.Diff;
 import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.Engine;
 import io.backstay.sim.SimulatedGroup;
@@ -120,7 +120,7 @@ final class Settlement {
     }
     for (FlowVolume volume : volumes) {
       operators.curators().settle(volume);
-      for (String archive : volume.record().copies()) {
+      for (String archive : volume.record().allArchives()) {
         restoreSome(volume, archive, restores);
         judgeTimes(volume, archive);
       }
@@ -203,8 +203,8 @@ final class Settlement {
   }
 
   private static boolean isUnprotected(StoredRun snapshot) {
-    return snapshot.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == RefusalCode.NOT_PROTECTED;
+    return snapshot.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+        && error.code() == ErrorCode.NOT_PROTECTED;
   }
 
   private boolean isListed(FlowVolume volume, String archive, Cut cut) throws InterruptedException {
@@ -307,7 +307,7 @@ final class Settlement {
   /** Exports some points of the volumes, and uses them. */
   void lend(List<FlowVolume> volumes) throws IOException, InterruptedException {
     for (FlowVolume volume : volumes) {
-      for (String archive : volume.record().copies()) {
+      for (String archive : volume.record().allArchives()) {
         if (random.nextInt(length.lendsOneOf()) > 0) continue;
         List<Long> gids = new ArrayList<>(clean(operators.list(volume, archive)));
         long gid = gids.get(random.nextInt(gids.size()));
@@ -341,7 +341,7 @@ final class Settlement {
 
   private void nothingRuns(List<FlowVolume> volumes) throws IOException, InterruptedException {
     for (FlowVolume volume : volumes) {
-      List<String> servers = new ArrayList<>(volume.record().copies());
+      List<String> servers = new ArrayList<>(volume.record().allArchives());
       volume.legs().forEach(leg -> servers.add(leg.storage()));
       for (String server : servers)
         await(

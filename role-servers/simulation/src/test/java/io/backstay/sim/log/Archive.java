@@ -1,13 +1,13 @@
 package io.backstay.sim.log;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
-import io.backstay.seam.Time;
+import io.backstay.model.LogSession;
+import io.backstay.seam.Env;
 import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Violation;
-import io.backstay.storage.log.LogExtract;
-import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LogDiscardedException;
 import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogRangeReader;
 import io.backstay.storage.log.LoggedVolume;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,7 +31,7 @@ final class Archive {
   private int compared;
 
   /** The progress. */
-  private record Followed(Session session, Cut cut, LogRow row) {}
+  private record Followed(LogSession session, Cut cut, LogRow row) {}
 
   Archive(LogWorld world, CutsModel cuts, RandomGenerator random) {
     this.world = world;
@@ -46,20 +46,20 @@ final class Archive {
   /** Reads the volume during one process. */
   final class Reading {
     private final LoggedVolume volume;
-    private final Time time;
-    private Optional<LogExtract> extract = Optional.empty();
+    private final Env env;
+    private Optional<LogRangeReader> extract = Optional.empty();
     private int extractOf = -1;
     private boolean ended;
     private boolean busy;
 
-    private Reading(LoggedVolume volume, Time time) {
+    private Reading(LoggedVolume volume, Env env) {
       this.volume = volume;
-      this.time = time;
+      this.env = env;
     }
 
     void begin() {
       if (world.circumstances().following() != Circumstances.Following.NEVER)
-        time.fork("archive", this::follow);
+        env.fork("archive", this::follow);
     }
 
     private void follow() {
@@ -67,7 +67,7 @@ final class Archive {
       int millis = often ? WAIT_OFTEN_MILLIS : WAIT_SELDOM_MILLIS;
       try {
         while (!ended) {
-          time.sleep(Duration.ofMillis(1 + random.nextInt(millis)));
+          env.sleep(Duration.ofMillis(1 + random.nextInt(millis)));
           if (ended) return;
           if (catchUp() && (!often || random.nextInt(4) > 0)) release();
         }
@@ -79,13 +79,13 @@ final class Archive {
     /** Stops reading before the volume stops. */
     void end() throws InterruptedException {
       ended = true;
-      while (busy) time.sleep(Duration.ofMillis(1));
+      while (busy) env.sleep(Duration.ofMillis(1));
     }
 
     /** Reads up to the newest known cut. Returns false if there was no new log. */
     boolean catchUp() {
       busy = true;
-      cuts.look(volume);
+      cuts.poll(volume);
       LogHistory now = volume.history();
       try {
         if (!now.isProtected()) return false;
@@ -94,7 +94,7 @@ final class Archive {
         List<Cut> ahead = ahead(now);
         for (Cut cut : ahead) readTo(cut, nanosOf(cut, ahead));
         return true;
-      } catch (LogGivenUpException e) {
+      } catch (LogDiscardedException e) {
         requireReason(now, e);
         return false;
       } catch (IOException e) {
@@ -110,7 +110,7 @@ final class Archive {
       Cut first = now.cuts().getFirst();
       if (first.gid() != now.session().firstGid().orElseThrow())
         throw new Violation("4", "the log of the first cut was not released, there are " + now);
-      cuts.look(volume);
+      cuts.poll(volume);
       return new Followed(
           now.session(),
           first,
@@ -133,22 +133,22 @@ final class Archive {
       Followed from = followed.orElseThrow();
       LogRow row = from.row.copy();
       if (cut.lsid() > from.cut.lsid())
-        extract(from.session).run(from.cut.lsid(), cut.lsid(), row::pack);
+        extract(from.session).forEachPack(from.cut.lsid(), cut.lsid(), row::pack);
       row.at(cut, cuts.floorOf(cut), cuts.ceilingOf(cut), nanos);
       compared++;
       followed = Optional.of(new Followed(from.session, cut, row));
     }
 
-    private LogExtract extract(Session session) {
-      if (extractOf != session.number()) extract = Optional.of(volume.extract());
+    private LogRangeReader extract(LogSession session) {
+      if (extractOf != session.number()) extract = Optional.of(volume.newLogReader());
       extractOf = session.number();
       return extract.orElseThrow();
     }
 
-    private void requireReason(LogHistory before, LogGivenUpException found) {
+    private void requireReason(LogHistory before, LogDiscardedException found) {
       LogHistory now = volume.history();
       boolean other = now.session().number() != before.session().number();
-      if (!other && now.givenUp().isEmpty())
+      if (!other && now.discarded().isEmpty())
         throw new Violation("L6", "%s, but the volume says %s".formatted(found.getMessage(), now));
       world.say("the log was discarded while it was read");
       extractOf = -1;
@@ -158,11 +158,11 @@ final class Archive {
       Cut cut = followed.orElseThrow().cut;
       world.say("the log below %d is released".formatted(cut.lsid()));
       cuts.releases(cut);
-      volume.release(cut.lsid());
+      volume.releaseLog(cut.lsid());
     }
   }
 
-  Reading reading(LoggedVolume volume, Time time) {
-    return new Reading(volume, time);
+  Reading reading(LoggedVolume volume, Env env) {
+    return new Reading(volume, env);
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.sim.log;
 
-import io.backstay.model.OnLogFull;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.storage.log.LogSettings;
 import java.time.Duration;
 import java.util.random.RandomGenerator;
@@ -19,7 +19,7 @@ record Circumstances(
     double yields,
     Asking clients,
     long ringBytes,
-    OnLogFull onFull,
+    LogFullPolicy onFull,
     Duration cutInterval,
     long cutBytes,
     Following following) {
@@ -52,9 +52,9 @@ record Circumstances(
 
   static Circumstances random(RandomGenerator random) {
     int tail = TAIL_BYTES_MIN << random.nextInt(3);
-    OnLogFull onFull = random.nextBoolean() ? OnLogFull.OVERFLOW : OnLogFull.BLOCK;
+    LogFullPolicy onFull = random.nextBoolean() ? LogFullPolicy.OVERFLOW : LogFullPolicy.BLOCK;
     // If writers wait until log is released, some archive must release it.
-    int following = onFull == OnLogFull.BLOCK ? 1 + random.nextInt(2) : random.nextInt(3);
+    int following = onFull == LogFullPolicy.BLOCK ? 1 + random.nextInt(2) : random.nextInt(3);
     return new Circumstances(
         8 * (64 + random.nextInt(192)),
         tail,

@@ -2,10 +2,10 @@ package io.backstay.sim.log;
 
 import io.backstay.nbd.Export;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.sim.Violation;
-import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LogDiscardedException;
 import io.backstay.storage.log.LogPosition;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.LogRecord;
@@ -50,7 +50,7 @@ public final class Clients {
     void logWasRead();
 
     /** Maximum time for an answer. */
-    Duration patience();
+    Duration timeout();
   }
 
   private static final int BLOCK_BYTES = 4096;
@@ -60,9 +60,9 @@ public final class Clients {
   private final Ground world;
   private final VolumeHistory history;
   private final LoggedVolume volume;
-  private final Time time;
+  private final Env env;
   private final RandomGenerator random;
-  private final Gate answered;
+  private final WakeSignal answered;
   private final ArrayDeque<ByteBuffer> buffers;
   private final List<Connection> connections = new ArrayList<>();
   private final double idle;
@@ -74,13 +74,13 @@ public final class Clients {
   /**
    * @param buffers reusable buffers of {@link #READ_BYTES_MAX} bytes
    */
-  public Clients(Ground world, LoggedVolume volume, Time time, ArrayDeque<ByteBuffer> buffers) {
+  public Clients(Ground world, LoggedVolume volume, Env env, ArrayDeque<ByteBuffer> buffers) {
     this.world = world;
     this.history = world.history();
     this.volume = volume;
-    this.time = time;
-    this.random = time.random();
-    this.answered = time.gate();
+    this.env = env;
+    this.random = env.random();
+    this.answered = env.newSignal();
     this.buffers = buffers;
     int many = world.uniform() || world.alone() ? 1 : 1 + random.nextInt(4);
     for (int i = 0; i < many; i++) connections.add(new Connection());
@@ -114,7 +114,7 @@ public final class Clients {
       here = anyConnection();
       history.sizeFound(volume.sizeBytes());
       while (here.underWay >= here.depth) awaitAnswer();
-      if (random.nextDouble() < idle) time.sleep(someTime());
+      if (random.nextDouble() < idle) env.sleep(someTime());
       else if (random.nextInt(4) == 0) Thread.yield();
       if (!world.serves(volume)) return;
       boolean alone = world.alone() && random.nextInt(32) > 0;
@@ -128,7 +128,7 @@ public final class Clients {
       else if (choice < 98) extents();
       else if (random.nextInt(3) == 0) readLog();
       world.asked();
-      if (random.nextInt(3) == 0) volume.caughtUp();
+      if (random.nextInt(3) == 0) volume.onBatchEnd();
       if (volume.failure().isPresent() && random.nextInt(8) == 0) return;
     }
     if (random.nextBoolean()) awaitAll();
@@ -148,10 +148,10 @@ public final class Clients {
   }
 
   private void awaitAnswer() throws InterruptedException {
-    volume.caughtUp();
-    if (!answered.await(world.patience()))
+    volume.onBatchEnd();
+    if (!answered.await(world.timeout()))
       throw new Violation(
-          "9", "no answer within " + world.patience() + " for " + underWay + " requests");
+          "9", "no answer within " + world.timeout() + " for " + underWay + " requests");
   }
 
   /** Handles an answer. */
@@ -160,7 +160,7 @@ public final class Clients {
   }
 
   private interface Call {
-    int call(Export.Answer answer);
+    int call(Export.Callback callback);
   }
 
   private void call(String what, Call request, Outcome outcome) {
@@ -169,16 +169,16 @@ public final class Clients {
     underWay++;
     from.underWay++;
     boolean[] over = new boolean[1];
-    Export.Answer later =
+    Export.Callback later =
         error -> {
           if (over[0]) throw new Violation("5", what + " was answered twice");
           over[0] = true;
           world.say(what + " is answered with " + error);
           settle(from, what, error, outcome);
-          answered.open();
+          answered.signal();
         };
     int now = request.call(later);
-    if (now == Export.LATER) return;
+    if (now == Export.DEFERRED) return;
     if (over[0]) throw new Violation("5", what + " was answered twice");
     over[0] = true;
     settle(from, what, now, outcome);
@@ -216,8 +216,8 @@ public final class Clients {
     int grain = random.nextBoolean() ? 8 : 1;
     int many = 1 + random.nextInt(Math.max(1, bytesMax / SECTOR / grain));
     int length = Math.min(many * grain, history.sectors());
-    int room = (history.sectors() - length) / grain;
-    int from = random.nextInt(4) == 0 ? 0 : random.nextInt(room + 1) * grain;
+    int space = (history.sectors() - length) / grain;
+    int from = random.nextInt(4) == 0 ? 0 : random.nextInt(space + 1) * grain;
     return new Sectors(from, from + length);
   }
 
@@ -231,7 +231,7 @@ public final class Clients {
     for (int many = 1 + random.nextInt(2); many > 0; many--) {
       write();
       awaitAll();
-      if (random.nextBoolean()) time.sleep(Duration.ofNanos(1));
+      if (random.nextBoolean()) env.sleep(Duration.ofNanos(1));
     }
     flush();
     awaitAll();
@@ -251,7 +251,7 @@ public final class Clients {
     List<ByteBuffer> parts = List.of(bytes.slice(0, cut), bytes.slice(cut, where.bytes() - cut));
     call(
         change + (durable ? " with FUA" : ""),
-        answer -> volume.write(where.offset(), parts, where.bytes(), durable, answer),
+        callback -> volume.write(where.offset(), parts, where.bytes(), durable, callback),
         () -> history.acknowledged(change, durable));
   }
 
@@ -264,7 +264,7 @@ public final class Clients {
   private void trim(Sectors where, Change change, boolean durable) {
     call(
         change + (durable ? " with FUA" : ""),
-        answer -> volume.trim(where.offset(), where.bytes(), durable, answer),
+        callback -> volume.trim(where.offset(), where.bytes(), durable, callback),
         () -> history.acknowledged(change, durable));
   }
 
@@ -291,7 +291,8 @@ public final class Clients {
     Change change = history.discard(where.from(), where.to());
     call(
         change + (keepSpace ? " by zeroes" : ""),
-        answer -> volume.zeroes(where.offset(), where.bytes(), keepSpace, false, durable, answer),
+        callback ->
+            volume.writeZeroes(where.offset(), where.bytes(), keepSpace, false, durable, callback),
         () -> history.acknowledged(change, durable));
   }
 
@@ -306,7 +307,7 @@ public final class Clients {
     ByteBuffer into = buffer().limit(where.bytes());
     call(
         "read of " + where,
-        answer -> volume.read(where.offset(), into, answer),
+        callback -> volume.read(where.offset(), into, callback),
         () -> {
           history.read(reading, into);
           buffers.add(into);
@@ -315,7 +316,7 @@ public final class Clients {
 
   private ByteBuffer buffer() {
     ByteBuffer free = buffers.poll();
-    return free == null ? BufferPool.aligned(READ_BYTES_MAX) : free.clear();
+    return free == null ? BufferPool.allocateAligned(READ_BYTES_MAX) : free.clear();
   }
 
   private void extents() {
@@ -341,15 +342,15 @@ public final class Clients {
     LogPosition at = volume.position();
     if (at.oldest() == at.durable()) return;
     world.say("the log is read from %d to %d".formatted(at.oldest(), at.durable()));
-    time.fork("read-log", () -> readLog(at));
+    env.fork("read-log", () -> readLog(at));
   }
 
   private void readLog(LogPosition at) {
     long[] moment = new long[1];
     try {
       volume
-          .extract()
-          .run(
+          .newLogReader()
+          .forEachPack(
               at.oldest(),
               at.durable(),
               (pack, data) -> {
@@ -361,7 +362,7 @@ public final class Clients {
                 }
               });
       world.logWasRead();
-    } catch (LogGivenUpException e) {
+    } catch (LogDiscardedException e) {
       world.say("the log was discarded while it was read");
     } catch (IOException e) {
       world.say("the log cannot be read: " + e.getMessage());
@@ -377,7 +378,7 @@ public final class Clients {
     for (int at = 0; at < size; at += READ_BYTES_MAX) {
       int from = at;
       ByteBuffer into = buffer().limit(Math.min(READ_BYTES_MAX, size - at));
-      call("look at " + at, answer -> volume.read(from, into, answer), () -> {});
+      call("look at " + at, callback -> volume.read(from, into, callback), () -> {});
       awaitAll();
       if (failed) return null;
       all.put(into.flip());

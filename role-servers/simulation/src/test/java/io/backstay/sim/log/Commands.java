@@ -1,10 +1,10 @@
 package io.backstay.sim.log;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Session;
-import io.backstay.seam.Time;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogSession;
+import io.backstay.seam.Env;
 import io.backstay.sim.Violation;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LoggedVolume;
@@ -21,25 +21,25 @@ final class Commands {
   private final LogWorld world;
   private final CutsModel cuts;
   private final LoggedVolume volume;
-  private final Time time;
+  private final Env env;
   private final RandomGenerator random;
   private boolean stopping;
   private int switches;
   private int underWay;
 
-  Commands(LogWorld world, LoggedVolume volume, Time time) {
+  Commands(LogWorld world, LoggedVolume volume, Env env) {
     this.world = world;
     this.cuts = world.cuts();
     this.volume = volume;
-    this.time = time;
-    this.random = time.random();
+    this.env = env;
+    this.random = env.random();
   }
 
   /**
    * @param many number of commands
    */
   void begin(int many) {
-    time.fork("commands", () -> run(many));
+    env.fork("commands", () -> run(many));
   }
 
   /** From now on, refusals and failures are expected. */
@@ -50,7 +50,7 @@ final class Commands {
   private void run(int many) {
     try {
       for (int i = 0; i < many && !stopping; i++) {
-        time.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1));
+        env.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1));
         if (stopping) return;
         boolean local = volume.history().session().isLocal();
         int choice = random.nextInt(100);
@@ -59,8 +59,8 @@ final class Commands {
         else if (choice < 46) reset();
         else if (choice < 49) openAgain();
         else if (choice < 52) openTooLate();
-        else if (underWay < UNDER_WAY_MAX) time.fork("cut", () -> askForCut(choice % 3 > 0));
-        if (!stopping) cuts.look(volume);
+        else if (underWay < UNDER_WAY_MAX) env.fork("cut", () -> askForCut(choice % 3 > 0));
+        if (!stopping) cuts.poll(volume);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -89,11 +89,11 @@ final class Commands {
       world.say("a cut is asked for, everything up to moment " + floor);
       Cut cut = explicit ? volume.snapshot(label, Optional.empty()) : volume.cut();
       world.say("it is " + cut);
-      cuts.told(cut, explicit, label, floor);
-    } catch (RefusedException e) {
+      cuts.notified(cut, explicit, label, floor);
+    } catch (BackstayException e) {
       world.say("refused: " + e.getMessage());
       boolean expected =
-          e.refusal().code() == RefusalCode.NOT_PROTECTED
+          e.error().code() == ErrorCode.NOT_PROTECTED
               && (unprotected || seen != switches || !volume.history().isProtected());
       if (!expected && !stopping) throw new Violation("M2", "a cut was refused: " + e);
     } catch (IOException e) {
@@ -108,7 +108,7 @@ final class Commands {
   // ---- sessions
 
   private interface Switch {
-    Session call() throws RefusedException, IOException, InterruptedException;
+    LogSession call() throws BackstayException, IOException, InterruptedException;
   }
 
   private void openSession() throws InterruptedException {
@@ -129,15 +129,15 @@ final class Commands {
   private void change(Switch call) throws InterruptedException {
     switches++;
     try {
-      Session begun = call.call();
+      LogSession begun = call.call();
       world.say("it is " + begun);
-      cuts.look(volume);
+      cuts.poll(volume);
       if (!stopping && !volume.history().session().equals(begun))
         throw new Violation("M2", "%s began, there is %s".formatted(begun, volume.history()));
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       // A cut that was not reported yet may have this gid.
       world.say("refused: " + e.getMessage());
-      boolean conflict = e.refusal().code() == RefusalCode.VERSION_CONFLICT;
+      boolean conflict = e.error().code() == ErrorCode.VERSION_CONFLICT;
       if (!stopping && !conflict) throw new Violation("M2", "no session: " + e);
     } catch (IOException e) {
       requireReason(e);
@@ -148,13 +148,14 @@ final class Commands {
   /** Opens the same session again: nothing changes. */
   private void openAgain() throws InterruptedException {
     LogHistory now = volume.history();
-    Session here = now.session();
+    LogSession here = now.session();
     if (here.isLocal()) return;
     world.say("the same session again");
     try {
-      Session same = volume.openSession(here.number(), here.uuid(), here.firstGid().orElseThrow());
+      LogSession same =
+          volume.openSession(here.number(), here.uuid(), here.firstGid().orElseThrow());
       if (!same.equals(here)) throw new Violation("M2", "%s is %s now".formatted(here, same));
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       throw new Violation("M2", "the same session was refused: " + e);
     } catch (IOException e) {
       requireReason(e);
@@ -170,9 +171,9 @@ final class Commands {
     world.say("a session that is too late");
     try {
       SessionUuid uuid = new SessionUuid(random.nextLong(), 1);
-      Session begun = volume.openSession(old ? here : here + 1, uuid, old ? gid + 9 : gid);
+      LogSession begun = volume.openSession(old ? here : here + 1, uuid, old ? gid + 9 : gid);
       throw new Violation("M2", "%s began, after gid %d".formatted(begun, gid));
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       world.say("refused, as it must be");
     } catch (IOException e) {
       requireReason(e);

@@ -1,8 +1,8 @@
 package io.backstay.sim.log;
 
 import io.backstay.model.Cut;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.Session;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogSession;
 import io.backstay.sim.Violation;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LogPosition;
@@ -25,12 +25,12 @@ final class CutsModel {
    * @param ceiling latest possible moment of the cut: no later requests had been made when the cut
    *     existed
    */
-  private record Known(Cut cut, boolean told, long floor, long ceiling) {}
+  private record Known(Cut cut, boolean notified, long floor, long ceiling) {}
 
   /** A requested session, which may or may not start. */
   private record Asked(
       int number, Optional<SessionUuid> uuid, Optional<Long> firstGid, long floor) {
-    boolean is(Session session) {
+    boolean is(LogSession session) {
       return number == session.number()
           && firstGid.equals(session.firstGid())
           && (uuid.isEmpty() || uuid.get().equals(session.uuid()));
@@ -41,13 +41,13 @@ final class CutsModel {
   private final Circumstances circumstances;
   private final Map<Long, Known> cuts = new HashMap<>();
   private final List<Asked> asked = new ArrayList<>();
-  private Optional<Session> session = Optional.empty();
+  private Optional<LogSession> session = Optional.empty();
   private long greatestGid = -1;
   private long greatestLsid;
   private long released;
   private boolean givenUp;
   private long sessionFloor;
-  private int looks;
+  private int polls;
   private int snapshots;
   private int sessions;
   private int overflows;
@@ -98,10 +98,10 @@ final class CutsModel {
    *
    * @param floor the acknowledged moment at the time of the request
    */
-  void told(Cut cut, boolean explicit, Optional<String> label, long floor) {
+  void notified(Cut cut, boolean explicit, Optional<String> label, long floor) {
     if (cut.explicit() != explicit || !cut.label().equals(label))
       throw new Violation("M1", "asked for a cut with label %s, got %s".formatted(label, cut));
-    if (cuts.containsKey(cut.gid()) && cuts.get(cut.gid()).told)
+    if (cuts.containsKey(cut.gid()) && cuts.get(cut.gid()).notified)
       throw new Violation("M1", "two answers have " + cut);
     see(cut);
     Known seen = cuts.get(cut.gid());
@@ -119,13 +119,13 @@ final class CutsModel {
   // ---- checks
 
   /** Checks the volume's own reports, at any time. */
-  void look(LoggedVolume volume) {
-    int mine = ++looks;
+  void poll(LoggedVolume volume) {
+    int mine = ++polls;
     LogPosition before = volume.position();
     LogHistory now = volume.history();
     LogPosition after = volume.position();
     // A later check has started meanwhile.
-    if (mine != looks) return;
+    if (mine != polls) return;
     take(now.session());
     for (Cut cut : now.cuts()) {
       see(cut);
@@ -138,7 +138,7 @@ final class CutsModel {
     greatestLsid = Math.max(greatestLsid, before.durable());
   }
 
-  private void take(Session found) {
+  private void take(LogSession found) {
     if (session.isPresent() && session.get().equals(found)) return;
     if (session.isPresent()) {
       if (found.number() <= session.get().number())
@@ -168,7 +168,8 @@ final class CutsModel {
     if (known != null && !known.cut.equals(cut))
       throw new Violation("M1", "%s was %s".formatted(cut, known.cut));
     if (known != null) return;
-    boolean first = session.flatMap(Session::firstGid).filter(gid -> gid == cut.gid()).isPresent();
+    boolean first =
+        session.flatMap(LogSession::firstGid).filter(gid -> gid == cut.gid()).isPresent();
     cuts.put(cut.gid(), new Known(cut, false, first ? sessionFloor : 0, history.asked()));
     greatestGid = Math.max(greatestGid, cut.gid());
     greatestLsid = Math.max(greatestLsid, cut.lsid());
@@ -179,7 +180,8 @@ final class CutsModel {
     for (Cut cut : now.cuts()) {
       if (cut.session() != now.session().number())
         throw new Violation("M2", "%s in %s".formatted(cut, now.session()));
-      if (last != null && (cut.lsid() < last.lsid() || cut.steady().isBefore(last.steady())))
+      if (last != null
+          && (cut.lsid() < last.lsid() || cut.toSteadyTime().isBefore(last.toSteadyTime())))
         throw new Violation("M4", "%s after %s".formatted(cut, last));
       boolean next = last == null || cut.gid() == last.gid() + 1;
       if (!next && now.isProtected()) throw new Violation("M1", "%s after %s".formatted(cut, last));
@@ -191,7 +193,7 @@ final class CutsModel {
 
   /** All known cuts must exist, except those that are no longer needed. */
   private void requireAll(LogHistory now) {
-    Session here = now.session();
+    LogSession here = now.session();
     for (Known known : cuts.values()) {
       Cut cut = known.cut;
       if (cut.session() != here.number() || now.cuts().contains(cut)) continue;
@@ -206,10 +208,10 @@ final class CutsModel {
 
   private void requireLog(LogHistory now, LogPosition at) {
     if (now.session().isLocal()) return;
-    if (now.givenUp().isPresent()) {
-      if (circumstances.onFull() == OnLogFull.BLOCK)
+    if (now.discarded().isPresent()) {
+      if (circumstances.onFull() == LogFullPolicy.BLOCK)
         throw new Violation("L6", "the log was discarded, but writers should wait: " + now);
-      if (now.givenUp().get().sentUpTo() > released)
+      if (now.discarded().get().sentUpTo() > released)
         throw new Violation("L6", "%s, sent was up to %d only".formatted(now, released));
       if (!givenUp) overflows++;
       givenUp = true;

@@ -3,20 +3,20 @@ package io.backstay.sim.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.OnLogFull;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedProcess;
 import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
+import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.PartsOnDisk;
-import io.backstay.storage.log.VolumeParts;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -38,10 +38,10 @@ class LogRegressionIT {
   private static final Duration SECOND = Duration.ofSeconds(1);
 
   private interface Story {
-    void tell(Time time, MemoryDisk disk, VolumeParts parts) throws Exception;
+    void tell(Env env, MemoryDisk disk, LogContext context) throws Exception;
   }
 
-  private static void tell(long seed, OnLogFull onFull, Story story) {
+  private static void tell(long seed, LogFullPolicy onFull, Story story) {
     Trace trace = new Trace(Optional.empty());
     SeededScheduler scheduler = new SeededScheduler(seed, trace);
     SimulatedProcess process = new SimulatedProcess("s1");
@@ -53,13 +53,13 @@ class LogRegressionIT {
         process,
         "story",
         () -> {
-          Time time = new SimulatedTime(scheduler, process, () -> 0);
-          VolumeParts parts =
+          Env env = new SimulatedTime(scheduler, process, () -> 0);
+          LogContext context =
               PartsOnDisk.of(
-                  disk, time, new LogSettings(TAIL_BYTES, SECOND, SECOND, onFull, 64 << 10));
+                  disk, env, new LogSettings(TAIL_BYTES, SECOND, SECOND, onFull, 64 << 10));
           try {
-            LoggedVolume.format(parts, BYTES);
-            story.tell(time, disk, parts);
+            LoggedVolume.format(context, BYTES);
+            story.tell(env, disk, context);
             over[0] = true;
           } catch (Exception e) {
             throw new IllegalStateException(e);
@@ -82,20 +82,20 @@ class LogRegressionIT {
   void aVolumeStopsEvenWhileWritersWaitForSpace() {
     tell(
         1,
-        OnLogFull.BLOCK,
-        (time, disk, parts) -> {
-          LoggedVolume volume = LoggedVolume.open(parts, false);
+        LogFullPolicy.BLOCK,
+        (env, disk, context) -> {
+          LoggedVolume volume = LoggedVolume.open(context, false);
           volume.openSession(1, new SessionUuid(1, 1), 0);
           List<Integer> answers = new ArrayList<>();
           int asked = 0;
           while (asked - answers.size() < 10 || !volume.position().full()) {
             if (write(volume, asked % 256, answers) == Export.DONE) answers.add(Export.DONE);
-            if (++asked % 16 == 0) time.sleep(SECOND);
+            if (++asked % 16 == 0) env.sleep(SECOND);
           }
           volume.stop();
           assertThat(answers).hasSize(asked);
           assertThat(answers.getLast()).isEqualTo(Errno.ESHUTDOWN);
-          LoggedVolume.open(parts, false).stop();
+          LoggedVolume.open(context, false).stop();
         });
   }
 
@@ -105,12 +105,12 @@ class LogRegressionIT {
     for (long seed = 0; seed < 60; seed++) {
       tell(
           seed,
-          OnLogFull.OVERFLOW,
-          (time, disk, parts) -> {
-            LoggedVolume volume = LoggedVolume.open(parts, false);
+          LogFullPolicy.OVERFLOW,
+          (env, disk, context) -> {
+            LoggedVolume volume = LoggedVolume.open(context, false);
             volume.openSession(1, new SessionUuid(1, 1), 0);
             write(volume, 1, new ArrayList<>());
-            time.sleep(SECOND);
+            env.sleep(SECOND);
             volume.stop();
           });
     }
@@ -127,16 +127,16 @@ class LogRegressionIT {
       Duration before = Duration.ofMillis(1000 - seed % 25);
       tell(
           seed,
-          OnLogFull.OVERFLOW,
-          (time, disk, parts) -> {
-            LoggedVolume volume = LoggedVolume.open(parts, false);
+          LogFullPolicy.OVERFLOW,
+          (env, disk, context) -> {
+            LoggedVolume volume = LoggedVolume.open(context, false);
             volume.openSession(1, new SessionUuid(1, 1), 0);
-            time.sleep(before);
+            env.sleep(before);
             write(volume, 1, new ArrayList<>());
             try {
               volume.openSession(2, new SessionUuid(2, 2), 1);
-            } catch (RefusedException e) {
-              assertThat(e.refusal().code()).isEqualTo(RefusalCode.VERSION_CONFLICT);
+            } catch (BackstayException e) {
+              assertThat(e.error().code()).isEqualTo(ErrorCode.VERSION_CONFLICT);
               assertThat(volume.history().cuts()).hasSize(2);
             }
             assertThat(volume.snapshot(Optional.empty(), Optional.empty()).gid()).isEqualTo(2);
@@ -153,9 +153,9 @@ class LogRegressionIT {
   void aCutFailsWithTheReasonAfterADeviceFailure() {
     tell(
         1,
-        OnLogFull.OVERFLOW,
-        (time, disk, parts) -> {
-          LoggedVolume volume = LoggedVolume.open(parts, false);
+        LogFullPolicy.OVERFLOW,
+        (env, disk, context) -> {
+          LoggedVolume volume = LoggedVolume.open(context, false);
           volume.openSession(1, new SessionUuid(1, 1), 0);
           disk.failWrites("/dev/log", 0, Long.MAX_VALUE);
           write(volume, 1, new ArrayList<>());
@@ -163,7 +163,7 @@ class LogRegressionIT {
             assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("/dev/log");
-            time.sleep(SECOND);
+            env.sleep(SECOND);
           }
         });
   }
@@ -177,23 +177,23 @@ class LogRegressionIT {
     for (long seed = 0; seed < 20; seed++) {
       tell(
           seed,
-          OnLogFull.OVERFLOW,
-          (time, disk, parts) -> {
-            LoggedVolume volume = LoggedVolume.open(parts, false);
+          LogFullPolicy.OVERFLOW,
+          (env, disk, context) -> {
+            LoggedVolume volume = LoggedVolume.open(context, false);
             volume.openSession(1, new SessionUuid(1, 1), 0);
             for (String file : List.of("cuts", "cuts.tmp"))
               disk.failWrites("/server/vol0/" + file, 0, Long.MAX_VALUE);
             List<Integer> answers = new ArrayList<>();
             for (int i = 0; i < 200; i++) {
               write(volume, i % 256, answers);
-              if (i % 8 == 0) time.sleep(Duration.ofMillis(30));
+              if (i % 8 == 0) env.sleep(Duration.ofMillis(30));
             }
             assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class);
             assertThat(volume.history().isProtected()).isTrue();
             disk.healFaults();
-            time.sleep(Duration.ofSeconds(5));
-            assertThat(volume.history().givenUp()).isPresent();
+            env.sleep(Duration.ofSeconds(5));
+            assertThat(volume.history().discarded()).isPresent();
             assertThat(answers).doesNotContain(Errno.EIO, Errno.ESHUTDOWN);
             volume.stop();
           });

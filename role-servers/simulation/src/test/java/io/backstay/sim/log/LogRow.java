@@ -80,7 +80,7 @@ final class LogRow {
       throw new Violation(
           "2",
           "the log has %s in the pack at %d, which was not requested after %s"
-              .formatted(record, pack.lsid(), told()));
+              .formatted(record, pack.lsid(), notified()));
     states = next;
     changed.set(from, to);
     for (int s = from; s < to; s++) {
@@ -102,7 +102,7 @@ final class LogRow {
       throw new Violation(
           "3",
           "%s is not the volume as it was between moments %d and %d: the log has it up to %s; %s"
-              .formatted(cut, floor, ceiling, told(), whyNot(floor, ceiling, nanos)));
+              .formatted(cut, floor, ceiling, notified(), whyNot(floor, ceiling, nanos)));
     states = fitting;
   }
 
@@ -143,7 +143,7 @@ final class LogRow {
     return why.isEmpty() ? "which is none of them" : why.toString();
   }
 
-  private String told() {
+  private String notified() {
     return states.stream()
         .limit(8)
         .map(state -> state.origin + ".." + state.moment)

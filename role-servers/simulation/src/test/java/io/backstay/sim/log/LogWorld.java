@@ -2,7 +2,7 @@ package io.backstay.sim.log;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.sim.DirectMemory;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedProcess;
@@ -10,11 +10,11 @@ import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
 import io.backstay.sim.TracedLog;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.TailDamagedException;
 import io.backstay.storage.log.TailMissingException;
-import io.backstay.storage.log.VolumeParts;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -37,7 +37,7 @@ import java.util.random.RandomGenerator;
  */
 public final class LogWorld implements Clients.Ground {
   private static final long STEPS_MAX = 2_000_000;
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final Duration LIFE_MAX = Duration.ofHours(2);
 
   /** More than the size of a log device without its ring. */
@@ -117,8 +117,8 @@ public final class LogWorld implements Clients.Ground {
   }
 
   @Override
-  public Duration patience() {
-    return PATIENCE;
+  public Duration timeout() {
+    return TIMEOUT;
   }
 
   @Override
@@ -254,18 +254,18 @@ public final class LogWorld implements Clients.Ground {
     resizes.makeDevice(data);
     disk.addBlockDevice(LOG, circumstances.ringBytes() + SUPER_BYTES);
     mount = disk.mount("world");
-    Time time = new SimulatedTime(scheduler, world, () -> 0);
-    LoggedVolume.format(parts(time, circumstances.atFirst()), data);
+    Env env = new SimulatedTime(scheduler, world, () -> 0);
+    LoggedVolume.format(context(env, circumstances.atFirst()), data);
   }
 
-  private VolumeParts parts(Time time, LogSettings settings) {
-    return new VolumeParts(
+  private LogContext context(Env env, LogSettings settings) {
+    return new LogContext(
         "vol0",
         1,
         mount.directory(STATE),
         mount.devices(),
         mount.sharedMemories(),
-        time,
+        env,
         DATA,
         LOG,
         settings);
@@ -276,10 +276,10 @@ public final class LogWorld implements Clients.Ground {
     SimulatedProcess process = new SimulatedProcess("s" + ++tally.lives);
     living = Optional.of(process);
     mount = disk.mount(process.name());
-    Time time = new SimulatedTime(scheduler, process, () -> 0);
+    Env env = new SimulatedTime(scheduler, process, () -> 0);
     mishaps.nextLife();
     LogSettings settings = circumstances.settings(random);
-    scheduler.fork(process, "main", () -> main(time, settings, requests));
+    scheduler.fork(process, "main", () -> main(env, settings, requests));
     long until = scheduler.nanos() + LIFE_MAX.toNanos();
     while (!process.isDead()) {
       if (scheduler.nanos() > until)
@@ -297,19 +297,19 @@ public final class LogWorld implements Clients.Ground {
     disk.powerLoss(random);
   }
 
-  private void main(Time time, LogSettings settings, int requests) {
+  private void main(Env env, LogSettings settings, int requests) {
     try {
-      LoggedVolume volume = open(parts(time, settings));
+      LoggedVolume volume = open(context(env, settings));
       history.sizeFound(volume.sizeBytes());
-      Clients clients = new Clients(this, volume, time, buffers);
-      Archive.Reading reading = archive.reading(volume, time);
+      Clients clients = new Clients(this, volume, env, buffers);
+      Archive.Reading reading = archive.reading(volume, env);
       ByteBuffer all = clients.readAll();
       if (all != null) {
         compare(all);
-        Commands commands = new Commands(this, volume, time);
+        Commands commands = new Commands(this, volume, env);
         inspect(volume, commands, reading);
         reading.begin();
-        Resizes.Life resizing = resizes.life(volume, time);
+        Resizes.Life resizing = resizes.life(volume, env);
         resizing.begin();
         commands.begin(random.nextInt(uniform() ? 4 : 16));
         clients.ask(requests);
@@ -327,7 +327,7 @@ public final class LogWorld implements Clients.Ground {
 
   /** Checks the reports about the log, and sometimes its content, while there are no writes. */
   private void inspect(LoggedVolume volume, Commands commands, Archive.Reading reading) {
-    cuts.look(volume);
+    cuts.poll(volume);
     cuts.requireSizeCuts(volume);
     if (mishaps.isOver() || random.nextInt(4) == 0) {
       if (volume.history().isProtected()) commands.askForCut(random.nextBoolean());
@@ -335,9 +335,9 @@ public final class LogWorld implements Clients.Ground {
     }
   }
 
-  private LoggedVolume open(VolumeParts parts) throws IOException {
+  private LoggedVolume open(LogContext context) throws IOException {
     try {
-      LoggedVolume volume = LoggedVolume.open(parts, false);
+      LoggedVolume volume = LoggedVolume.open(context, false);
       if (tailTaken && !lostPower)
         throw new Violation("1", "it is served although its tail is lost");
       return volume;
@@ -345,7 +345,7 @@ public final class LogWorld implements Clients.Ground {
       if (!tailTaken) throw new Violation("1", "the tail is gone: " + e);
       say("the loss is accepted");
       lostPower = true;
-      return LoggedVolume.open(parts, true);
+      return LoggedVolume.open(context, true);
     }
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.sim.log;
 
-import io.backstay.sim.log.VolumeHistory.Stretch;
+import io.backstay.sim.log.VolumeHistory.Extent;
 
 /** Finds the moments of a history that correspond to a given time. */
 public final class Moments {
@@ -10,7 +10,7 @@ public final class Moments {
    * All of these moments include the writes acknowledged by then, and none includes later requests.
    * Changes that were lost in a crash do not count.
    */
-  public static Stretch at(VolumeHistory history, long nanos) {
+  public static Extent at(VolumeHistory history, long nanos) {
     long first = 0;
     long last = history.asked();
     for (Change change : history.changes()) {
@@ -20,6 +20,6 @@ public final class Moments {
         break;
       }
     }
-    return new Stretch(first, Math.max(first, last));
+    return new Extent(first, Math.max(first, last));
   }
 }

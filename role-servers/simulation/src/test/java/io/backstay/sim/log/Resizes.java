@@ -1,10 +1,10 @@
 package io.backstay.sim.log;
 
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.sim.Violation;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.twin.MemoryDisk;
@@ -88,16 +88,16 @@ final class Resizes {
   /** Resizes the volume during one process. */
   final class Life {
     private final LoggedVolume volume;
-    private final Time time;
+    private final Env env;
     private boolean stopping;
 
-    private Life(LoggedVolume volume, Time time) {
+    private Life(LoggedVolume volume, Env env) {
       this.volume = volume;
-      this.time = time;
+      this.env = env;
     }
 
     void begin() {
-      if (possible) time.fork("resizes", this::run);
+      if (possible) env.fork("resizes", this::run);
     }
 
     /** From now on, refusals and failures are expected. */
@@ -109,7 +109,7 @@ final class Resizes {
       at = null;
       try {
         for (int many = random.nextInt(4); many > 0 && !stopping; many--) {
-          time.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1));
+          env.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1));
           if (stopping) return;
           left = random.nextInt(OPERATIONS_MAX);
           if (!world.allIsWell() && random.nextInt(4) == 0) at = Thread.currentThread();
@@ -145,7 +145,7 @@ final class Resizes {
 
     private void lengthen(long bytes) throws InterruptedException {
       world.say("the data device is to have %d bytes".formatted(bytes));
-      attempt(() -> volume.lengthenData(bytes), code -> false);
+      attempt(() -> volume.extendDataDevice(bytes), code -> false);
     }
 
     private void resize(long bytes) throws InterruptedException {
@@ -153,7 +153,7 @@ final class Resizes {
       world.say("the volume is to have %d bytes; there is room: %s".formatted(bytes, fits));
       world.history().sizeAsked(bytes);
       boolean took =
-          attempt(() -> volume.resize(bytes), code -> code == RefusalCode.TOO_SMALL && !fits);
+          attempt(() -> volume.resize(bytes), code -> code == ErrorCode.TOO_SMALL && !fits);
       if (!took) return;
       if (!fits) throw new Violation("L9", "a volume of %d bytes on less".formatted(bytes));
       world.history().sizeFound(volume.sizeBytes());
@@ -164,19 +164,19 @@ final class Resizes {
 
     private void shrink(long bytes) throws InterruptedException {
       world.say("the volume is to shrink to %d bytes".formatted(bytes));
-      boolean took = attempt(() -> volume.resize(bytes), code -> code == RefusalCode.WOULD_SHRINK);
+      boolean took = attempt(() -> volume.resize(bytes), code -> code == ErrorCode.WOULD_SHRINK);
       if (took) throw new Violation("L9", "it shrank to %d bytes".formatted(bytes));
     }
 
     /** Returns true if it succeeded. */
-    private boolean attempt(Attempt call, Predicate<RefusalCode> expected)
+    private boolean attempt(Attempt call, Predicate<ErrorCode> expected)
         throws InterruptedException {
       try {
         call.run();
         return true;
-      } catch (RefusedException e) {
+      } catch (BackstayException e) {
         world.say("refused: " + e.getMessage());
-        if (!stopping && !expected.test(e.refusal().code()))
+        if (!stopping && !expected.test(e.error().code()))
           throw new Violation("L9", "a size was refused: " + e);
       } catch (IOException e) {
         world.say("it failed: " + e.getMessage());
@@ -188,25 +188,25 @@ final class Resizes {
   }
 
   private interface Attempt {
-    void run() throws RefusedException, IOException, InterruptedException;
+    void run() throws BackstayException, IOException, InterruptedException;
   }
 
-  Life life(LoggedVolume volume, Time time) {
-    return new Life(volume, time);
+  Life life(LoggedVolume volume, Env env) {
+    return new Life(volume, env);
   }
 
   private long deviceBytes() {
-    return look(device -> device.sizeBytes());
+    return poll(device -> device.sizeBytes());
   }
 
   /** Extends the device durably. The new part contains stale data. */
   private void administratorLengthens(long bytes) {
-    look(device -> {
-      long end = (device.remeasure() + BLOCK_BYTES - 1) & -BLOCK_BYTES;
+    poll(device -> {
+      long end = (device.refreshSize() + BLOCK_BYTES - 1) & -BLOCK_BYTES;
       if (bytes <= end) return end;
       world.say("another program makes the data device %d bytes long".formatted(bytes));
       device.extend(bytes);
-      ByteBuffer old = BufferPool.aligned(BLOCK_BYTES);
+      ByteBuffer old = BufferPool.allocateAligned(BLOCK_BYTES);
       while (old.hasRemaining()) old.put((byte) 0xA5);
       for (long at = end; at < bytes; at += BLOCK_BYTES)
         if (random.nextInt(3) == 0) device.write(at, old.rewind());
@@ -215,11 +215,11 @@ final class Resizes {
     });
   }
 
-  private interface Look {
+  private interface Poll {
     long at(BlockDevice device) throws IOException;
   }
 
-  private long look(Look action) {
+  private long poll(Poll action) {
     outside = true;
     disk.faultsAct(false);
     try (BlockDevice device = disk.mount("administrator").devices().openWritable(LogWorld.DATA)) {

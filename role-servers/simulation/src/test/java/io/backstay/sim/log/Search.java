@@ -1,6 +1,6 @@
 package io.backstay.sim.log;
 
-import io.backstay.sim.log.VolumeHistory.Stretch;
+import io.backstay.sim.log.VolumeHistory.Extent;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -10,7 +10,7 @@ final class Search {
   private final long[] image;
   private final long first;
   private final long last;
-  private final List<Stretch> found = new ArrayList<>();
+  private final List<Extent> found = new ArrayList<>();
 
   Search(long[] image, long first, long last) {
     this.image = image;
@@ -18,7 +18,7 @@ final class Search {
     this.last = last;
   }
 
-  List<Stretch> found() {
+  List<Extent> found() {
     return found;
   }
 
@@ -47,7 +47,7 @@ final class Search {
   private void add(long moment) {
     if (moment < first || moment > last) return;
     boolean continues = !found.isEmpty() && found.getLast().last() >= moment - 1;
-    if (continues) found.add(new Stretch(found.removeLast().first(), moment));
-    else found.add(new Stretch(moment, moment));
+    if (continues) found.add(new Extent(found.removeLast().first(), moment));
+    else found.add(new Extent(moment, moment));
   }
 }

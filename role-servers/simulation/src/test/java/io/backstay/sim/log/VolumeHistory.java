@@ -28,7 +28,7 @@ public final class VolumeHistory {
   private static final long GOLDEN = 0x9e3779b97f4a7c15L;
 
   /** A range of moments, including both ends. */
-  public record Stretch(long first, long last) {}
+  public record Extent(long first, long last) {}
 
   /** A read request. It must return all writes that were acknowledged before it. */
   record Reading(int from, int to, int[] seen) {}
@@ -164,7 +164,7 @@ public final class VolumeHistory {
         throw new Violation(
             "1",
             "a read of sector %d has %s, asked for were %s, acknowledged up to number %d of these"
-                .formatted(s, told(found), since.get(s), reading.seen[s - reading.from] + 1));
+                .formatted(s, notified(found), since.get(s), reading.seen[s - reading.from] + 1));
     }
   }
 
@@ -266,7 +266,7 @@ public final class VolumeHistory {
    * The moments in this range at which the volume had this image. Changes that were lost in a crash
    * do not count.
    */
-  public List<Stretch> momentsOf(long[] image, long first, long last) {
+  public List<Extent> momentsOf(long[] image, long first, long last) {
     Search search = new Search(image, first, last);
     for (Lives.Life life : lives.between(first, last))
       search.through(life, all.listIterator(indexAt(life.begin())));
@@ -281,7 +281,8 @@ public final class VolumeHistory {
     long[] was = imageAt(moment);
     List<String> some = new ArrayList<>();
     for (int s = 0; s < was.length && some.size() < 6; s++)
-      if (was[s] != image[s]) some.add("%d: %s, was %s".formatted(s, told(image[s]), told(was[s])));
+      if (was[s] != image[s])
+        some.add("%d: %s, was %s".formatted(s, notified(image[s]), notified(was[s])));
     return "differences to moment %d in sectors %s".formatted(moment, some);
   }
 
@@ -313,27 +314,28 @@ public final class VolumeHistory {
 
   private void collapse(ByteBuffer volume, long floor, String promise) {
     long[] found = new long[base.length];
-    List<Stretch> possible = List.of(new Stretch(Math.max(floor, begin), now));
+    List<Extent> possible = List.of(new Extent(Math.max(floor, begin), now));
     for (int s = 0; s < sectors; s++) {
       found[s] = numberIn(volume, s, s);
       if (!touched.get(s)) {
         if (found[s] != base[s])
           throw new Violation(
-              "2", "sector %d has %s, it had %s".formatted(s, told(found[s]), told(base[s])));
+              "2",
+              "sector %d has %s, it had %s".formatted(s, notified(found[s]), notified(base[s])));
         continue;
       }
-      List<Stretch> here = stretches(s, found[s]);
-      if (intersection(here, List.of(new Stretch(Math.max(floor, begin), now))).isEmpty())
+      List<Extent> here = extents(s, found[s]);
+      if (intersection(here, List.of(new Extent(Math.max(floor, begin), now))).isEmpty())
         throw new Violation(
             here.isEmpty() ? "2" : "1",
             "sector %d has %s after %s; asked for were %s; %s are those that end by moment %d"
-                .formatted(s, told(found[s]), told(base[s]), moments(s), promise, floor));
+                .formatted(s, notified(found[s]), notified(base[s]), moments(s), promise, floor));
       possible = intersection(possible, here);
       if (possible.isEmpty())
         throw new Violation(
             "2",
             "the volume fits no single moment: sector %d has %s, requested were %s"
-                .formatted(s, told(found[s]), moments(s)));
+                .formatted(s, notified(found[s]), moments(s)));
     }
     long latest = possible.getLast().last;
     for (Change change : all) change.crash(possible.getFirst().first, latest);
@@ -346,26 +348,26 @@ public final class VolumeHistory {
     durable = now;
   }
 
-  private List<Stretch> stretches(int sector, long found) {
+  private List<Extent> extents(int sector, long found) {
     List<Change> changes = since.get(sector);
-    List<Stretch> some = new ArrayList<>(1);
-    if (base[sector] == found) some.add(new Stretch(begin, changes.getFirst().at(sector) - 1));
+    List<Extent> some = new ArrayList<>(1);
+    if (base[sector] == found) some.add(new Extent(begin, changes.getFirst().at(sector) - 1));
     for (int i = 0; i < changes.size(); i++) {
       Change change = changes.get(i);
       if (change.found() != found) continue;
       long last = i + 1 < changes.size() ? changes.get(i + 1).at(sector) - 1 : now;
-      some.add(new Stretch(change.at(sector), last));
+      some.add(new Extent(change.at(sector), last));
     }
     return some;
   }
 
-  private static List<Stretch> intersection(List<Stretch> some, List<Stretch> others) {
-    List<Stretch> both = new ArrayList<>();
-    for (Stretch one : some) {
-      for (Stretch other : others) {
+  private static List<Extent> intersection(List<Extent> some, List<Extent> others) {
+    List<Extent> both = new ArrayList<>();
+    for (Extent one : some) {
+      for (Extent other : others) {
         long first = Math.max(one.first, other.first);
         long last = Math.min(one.last, other.last);
-        if (first <= last) both.add(new Stretch(first, last));
+        if (first <= last) both.add(new Extent(first, last));
       }
     }
     return both;
@@ -378,7 +380,7 @@ public final class VolumeHistory {
         .toString();
   }
 
-  private static String told(long found) {
+  private static String notified(long found) {
     return found == 0 ? "zeroes" : "write " + found;
   }
 

@@ -1,9 +1,9 @@
 package io.backstay.storage.log;
 
 import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Gate;
-import io.backstay.seam.Guard;
-import io.backstay.seam.Time;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Env;
+import io.backstay.seam.WakeSignal;
 import io.backstay.wlog.SuperSector;
 import java.io.IOException;
 import java.time.Duration;
@@ -26,43 +26,43 @@ import java.util.function.LongSupplier;
  * overwritten reaches the disk only once.
  */
 final class Checkpointer implements Runnable {
-  private final Guard storing = new Guard();
-  private final Tail tail;
+  private final CloseableLock storeLock = new CloseableLock();
+  private final LogTail tail;
   private final LogDevice log;
   private final BlockDevice data;
   private final LogRetention retention;
   private final Duration interval;
-  private final Time time;
+  private final Env env;
   private volatile boolean stopped;
 
   /**
    * @param interval maximum time between two flushes of the data device
    */
   Checkpointer(
-      Tail tail,
+      LogTail tail,
       LogDevice log,
       BlockDevice data,
       LogRetention retention,
       Duration interval,
-      Time time) {
+      Env env) {
     this.tail = tail;
     this.log = log;
     this.data = data;
     this.retention = retention;
     this.interval = interval;
-    this.time = time;
+    this.env = env;
   }
 
   @Override
   public void run() {
-    Gate wanted = tail.gates().room();
-    long due = time.nanos() + interval.toNanos();
+    WakeSignal wanted = tail.signals().space();
+    long due = env.nanoTime() + interval.toNanos();
     try {
       while (!stopped && tail.failure().isEmpty()) {
-        wanted.await(Duration.ofNanos(Math.max(0, due - time.nanos())));
+        wanted.await(Duration.ofNanos(Math.max(0, due - env.nanoTime())));
         if (stopped) return;
-        if (time.nanos() - due >= 0 || tail.position().wantsCheckpoint()) {
-          due = time.nanos() + interval.toNanos();
+        if (env.nanoTime() - due >= 0 || tail.position().needsCheckpoint()) {
+          due = env.nanoTime() + interval.toNanos();
           checkpoint();
         } else {
           releaseApplied();
@@ -75,7 +75,7 @@ final class Checkpointer implements Runnable {
 
   void stop() {
     stopped = true;
-    tail.gates().room().open();
+    tail.signals().space().signal();
   }
 
   void checkpoint() {
@@ -84,66 +84,66 @@ final class Checkpointer implements Runnable {
 
   /** Releases log that is already on the data device and no longer needed. */
   private void releaseApplied() {
-    moveTo(() -> log.stored().writtenLsid());
+    moveTo(() -> log.superSector().writtenLsid());
   }
 
   /** Does nothing after a device failure: a flush might succeed despite lost data (rule L4). */
   private void moveTo(LongSupplier written) {
-    storing.lock();
+    storeLock.lock();
     try {
       if (tail.failure().isEmpty()) moveTo(written.getAsLong());
     } catch (IOException e) {
       // The stored position is unchanged, so a restart replays the log from there (rule L4).
       tail.fail(e);
     } finally {
-      storing.unlock();
+      storeLock.unlock();
     }
   }
 
   private void moveTo(long written) throws IOException {
-    SuperSector before = log.stored();
+    SuperSector before = log.superSector();
     if (written != before.writtenLsid()) flushData();
     int needed = LogRing.packBlocksMax(tail.memory().blocks()) + 1;
-    long oldest = retention.oldest(before.oldestLsid(), written, tail.position(), needed);
+    long oldest = retention.computeOldest(before.oldestLsid(), written, tail.position(), needed);
     if (written != before.writtenLsid() || oldest != before.oldestLsid())
       store(before.withLsids(oldest, written));
   }
 
   private void flushData() throws IOException {
-    tail.memory().doubt(TailMemory.Doubt.DATA);
+    tail.memory().setFlushMark(TailMemory.FlushMark.DATA);
     data.flush();
-    tail.memory().settle(TailMemory.Doubt.DATA);
+    tail.memory().clearFlushMark(TailMemory.FlushMark.DATA);
   }
 
   /** The super sector must be durable before any block below {@code oldest} is reused (rule L4). */
   private void store(SuperSector sector) throws IOException {
-    log.store(sector);
+    log.writeSuperSector(sector);
     tail.memory().written(sector.writtenLsid());
-    tail.released(sector.oldestLsid(), sector.writtenLsid());
+    tail.onCheckpoint(sector.oldestLsid(), sector.writtenLsid());
   }
 
   /** Switches the log to a new session. All earlier log is already on the data device. */
-  void begin(SuperSector session) throws IOException {
-    try (var _ = storing.hold()) {
+  void beginSession(SuperSector session) throws IOException {
+    try (var _ = storeLock.acquire()) {
       store(session);
     }
   }
 
   /** Records the new size of the volume. The data device already has this size (rule L9). */
-  void grow(long sectors) throws IOException {
-    storing.lock();
+  void recordSize(long sectors) throws IOException {
+    storeLock.lock();
     try {
       if (tail.failure().isPresent())
         throw new IOException(
             "a device failed before: " + tail.failure().get().getMessage(), tail.failure().get());
       flushData();
-      log.store(log.stored().withVolumeSectors(sectors));
+      log.writeSuperSector(log.superSector().withVolumeSectors(sectors));
     } catch (IOException e) {
       // A failed flush may have lost data, and it is unknown which size is durable.
       tail.fail(e);
       throw e;
     } finally {
-      storing.unlock();
+      storeLock.unlock();
     }
   }
 }

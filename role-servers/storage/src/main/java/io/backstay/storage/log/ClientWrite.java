@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.nbd.Export.Answer;
+import io.backstay.nbd.Export.Callback;
 import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.ArrayList;
@@ -8,56 +8,56 @@ import java.util.List;
 
 /**
  * A client's write or discard, split into log records (rule L7). Records that do not fit yet wait
- * here. Not thread-safe: {@link Tail} guards it.
+ * here. Not thread-safe: {@link LogTail} guards it.
  */
 final class ClientWrite {
   private static final ByteBuffer ZEROES = ByteBuffer.allocateDirect(1 << 20);
 
-  private final Entry.Kind kind;
+  private final TailEntry.Kind kind;
   private final List<ByteBuffer> data;
   private final boolean durable;
-  private final Answer answer;
+  private final Callback callback;
   private long offset;
-  private long lengthLeft;
+  private long remainingBytes;
 
   /** The index of the buffer that holds the next record's data, and the offset within it. */
   private int buffer;
 
-  private int takenOfBuffer;
+  private int bufferOffset;
 
   private ClientWrite(
-      Entry.Kind kind,
+      TailEntry.Kind kind,
       long offset,
       long lengthBytes,
       List<ByteBuffer> data,
       boolean durable,
-      Answer answer) {
+      Callback callback) {
     this.kind = kind;
     this.offset = offset;
-    this.lengthLeft = lengthBytes;
+    this.remainingBytes = lengthBytes;
     this.data = data;
     this.durable = durable;
-    this.answer = answer;
+    this.callback = callback;
   }
 
   /** The buffers must not change until the request is answered. */
   static ClientWrite write(
-      long offset, long lengthBytes, List<ByteBuffer> data, boolean durable, Answer answer) {
-    return new ClientWrite(Entry.Kind.WRITE, offset, lengthBytes, data, durable, answer);
+      long offset, long lengthBytes, List<ByteBuffer> data, boolean durable, Callback callback) {
+    return new ClientWrite(TailEntry.Kind.WRITE, offset, lengthBytes, data, durable, callback);
   }
 
-  static ClientWrite zeroes(long offset, long lengthBytes, boolean durable, Answer answer) {
-    return write(offset, lengthBytes, new Zeroes(lengthBytes), durable, answer);
+  static ClientWrite zeroes(long offset, long lengthBytes, boolean durable, Callback callback) {
+    return write(offset, lengthBytes, new ZeroBuffers(lengthBytes), durable, callback);
   }
 
   /**
    * Represents any number of zeroes without allocating memory for them. A 28-byte request may ask
    * for 4 GiB, and thousands of such requests may be pending.
    */
-  private static final class Zeroes extends AbstractList<ByteBuffer> {
+  private static final class ZeroBuffers extends AbstractList<ByteBuffer> {
     private final long bytes;
 
-    Zeroes(long bytes) {
+    ZeroBuffers(long bytes) {
       this.bytes = bytes;
     }
 
@@ -73,11 +73,12 @@ final class ClientWrite {
     }
   }
 
-  static ClientWrite discard(long offset, long lengthBytes, boolean durable, Answer answer) {
-    return new ClientWrite(Entry.Kind.DISCARD, offset, lengthBytes, List.of(), durable, answer);
+  static ClientWrite discard(long offset, long lengthBytes, boolean durable, Callback callback) {
+    return new ClientWrite(
+        TailEntry.Kind.DISCARD, offset, lengthBytes, List.of(), durable, callback);
   }
 
-  Entry.Kind kind() {
+  TailEntry.Kind kind() {
     return kind;
   }
 
@@ -85,12 +86,12 @@ final class ClientWrite {
     return durable;
   }
 
-  Answer answer() {
-    return answer;
+  Callback callback() {
+    return callback;
   }
 
-  long lengthLeft() {
-    return lengthLeft;
+  long remainingBytes() {
+    return remainingBytes;
   }
 
   long nextOffset() {
@@ -99,14 +100,15 @@ final class ClientWrite {
 
   long nextLength(int recordBytesMax) {
     return Math.min(
-        lengthLeft, kind == Entry.Kind.DISCARD ? LogRing.DISCARD_BYTES_MAX : recordBytesMax);
+        remainingBytes,
+        kind == TailEntry.Kind.DISCARD ? LogRing.DISCARD_BYTES_MAX : recordBytesMax);
   }
 
   /** The next record's data. The positions and limits of the client's buffers do not change. */
   List<ByteBuffer> nextData(int length) {
-    if (length == lengthLeft && buffer == 0 && takenOfBuffer == 0) return data;
+    if (length == remainingBytes && buffer == 0 && bufferOffset == 0) return data;
     List<ByteBuffer> parts = new ArrayList<>();
-    int skip = takenOfBuffer;
+    int skip = bufferOffset;
     int left = length;
     for (int i = buffer; left > 0; i++) {
       ByteBuffer from = data.get(i);
@@ -120,17 +122,17 @@ final class ClientWrite {
 
   void advance(long length) {
     offset += length;
-    lengthLeft -= length;
-    long left = kind == Entry.Kind.DISCARD ? 0 : length;
+    remainingBytes -= length;
+    long left = kind == TailEntry.Kind.DISCARD ? 0 : length;
     while (left > 0) {
-      int rest = data.get(buffer).remaining() - takenOfBuffer;
+      int rest = data.get(buffer).remaining() - bufferOffset;
       if (left < rest) {
-        takenOfBuffer += (int) left;
+        bufferOffset += (int) left;
         return;
       }
       left -= rest;
       buffer++;
-      takenOfBuffer = 0;
+      bufferOffset = 0;
     }
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
-import io.backstay.seam.Gate;
+import io.backstay.model.LogSession;
+import io.backstay.seam.WakeSignal;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
@@ -14,19 +14,19 @@ import java.util.Optional;
  * stored cut counts as sent.
  */
 public final class CutFeed {
-  private final Cuts cuts;
-  private final Cutter cutter;
-  private final Tail tail;
+  private final CutStore cuts;
+  private final CutScheduler cutScheduler;
+  private final LogTail tail;
 
-  CutFeed(Cuts cuts, Cutter cutter, Tail tail) {
+  CutFeed(CutStore cuts, CutScheduler cutScheduler, LogTail tail) {
     this.cuts = cuts;
-    this.cutter = cutter;
+    this.cutScheduler = cutScheduler;
     this.tail = tail;
   }
 
   /** The current session. Empty if no log is kept for an archive. */
-  public Optional<Session> session() {
-    return cuts.isProtecting() ? Optional.of(cuts.session()) : Optional.empty();
+  public Optional<LogSession> session() {
+    return cuts.isRetainingLog() ? Optional.of(cuts.session()) : Optional.empty();
   }
 
   /** The first cut to send. Earlier log was already sent or belongs to an earlier session. */
@@ -35,8 +35,8 @@ public final class CutFeed {
   }
 
   /** The next cut. Empty if there is none yet, or if {@code cut} is not in the current session. */
-  public Optional<Cut> after(Cut cut) throws IOException {
-    return cuts.after(cut);
+  public Optional<Cut> nextAfter(Cut cut) throws IOException {
+    return cuts.nextAfter(cut);
   }
 
   /** The highest gid ever issued for this volume. */
@@ -45,8 +45,8 @@ public final class CutFeed {
   }
 
   /** Whether another server's cut is newer than ours, or differs from our cut with that gid. */
-  public boolean lacks(Cut known) throws IOException {
-    return cuts.lacks(known);
+  public boolean isMissing(Cut known) throws IOException {
+    return cuts.isMissing(known);
   }
 
   /**
@@ -56,12 +56,13 @@ public final class CutFeed {
    * @param found describes how much of this session's log exists on other servers
    */
   public void markRolledBack(int session, String found) throws IOException {
-    cutter.endWith(() -> cuts.markRolledBack(session, found, tail.mark().time()));
+    cutScheduler.endSessionWith(
+        () -> cuts.markRolledBack(session, found, tail.markBoundary().time()));
   }
 
   /** A gate that opens when there are new cuts. */
-  public Gate recorded() {
-    return cutter.recorded();
+  public WakeSignal newCutSignal() {
+    return cutScheduler.newCutSignal();
   }
 
   /**
@@ -72,7 +73,9 @@ public final class CutFeed {
    */
   public Optional<Instant> quietSince(Cut cut) {
     if (tail.position().latest() != cut.lsid()) return Optional.empty();
-    Mark mark = tail.mark();
-    return mark.lsid() == cut.lsid() ? Optional.of(cut.shown(mark.time())) : Optional.empty();
+    PackBoundary packBoundary = tail.markBoundary();
+    return packBoundary.lsid() == cut.lsid()
+        ? Optional.of(cut.toWallTime(packBoundary.time()))
+        : Optional.empty();
   }
 }

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *    0     4  magic "BKCU"
  *    4     4  body bytes n, 1 .. 65536
  *    8     4  CRC32C of bytes 0 .. 7 and the body
- *   12     n  body, CBOR: a {@link CutsEntry}
+ *   12     n  body, CBOR: a {@link CutsFileEntry}
  * </pre>
  *
  * <p>An entry is written only after the entries before it were synced, so a crash can damage only
@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * one, the file is refused. Changes that belong together are written as one entry, because a power
  * loss could preserve the second of two entries without the first.
  *
- * <p>When a process starts, it rewrites the whole file ({@link #publish}), because it does not know
+ * <p>When a process starts, it rewrites the whole file ({@link #rewrite}), because it does not know
  * whether its predecessor's last sync failed. The file is also rewritten after a write error.
  * Changes that were not yet durable were never acknowledged.
  *
@@ -65,10 +65,10 @@ final class CutsFile {
 
   private final Directory directory;
   private Optional<AppendFile> file = Optional.empty();
-  private Outline outline = new Outline();
+  private OffsetIndex index = new OffsetIndex();
   private boolean isTruncated;
 
-  private static final class Outline {
+  private static final class OffsetIndex {
     /** Offsets of some entries, keyed by the entry's first gid. Gids increase through the file. */
     final TreeMap<Long, Long> offsets = new TreeMap<>();
 
@@ -77,28 +77,30 @@ final class CutsFile {
     /** Number of cuts in the file. An entry without a cut counts as one. */
     long cuts;
 
-    void note(CutsEntry entry, long offset) {
+    void note(CutsFileEntry entry, long offset) {
       entry
           .cut()
           .map(Cut::gid)
-          .filter(gid -> offsets.isEmpty() || gid >= offsets.lastKey() + KeptCuts.RECENT_MAX)
+          .filter(gid -> offsets.isEmpty() || gid >= offsets.lastKey() + RetainedCuts.RECENT_MAX)
           .ifPresent(gid -> offsets.put(gid, offset));
     }
 
-    void add(CutsEntry entry, int bytes) {
+    void add(CutsFileEntry entry, int bytes) {
       note(entry, sizeBytes);
       sizeBytes += bytes;
       cuts += 1 + entry.further().size();
     }
   }
 
-  interface Sink {
-    void take(CutsEntry entry) throws IOException;
+  interface EntrySink {
+    void accept(CutsFileEntry entry) throws IOException;
   }
 
-  /** Supplies the entries of a new file. It may call {@link #cuts}, which reads the old file. */
-  interface Content {
-    void writeTo(Sink sink) throws IOException;
+  /**
+   * Supplies the entries of a new file. It may call {@link #readCuts}, which reads the old file.
+   */
+  interface EntrySource {
+    void writeTo(EntrySink sink) throws IOException;
   }
 
   CutsFile(Directory directory) {
@@ -112,14 +114,14 @@ final class CutsFile {
    *
    * @return the number of entries
    */
-  long read(Sink sink) throws IOException {
-    try (FileWindow in = open()) {
+  long read(EntrySink sink) throws IOException {
+    try (BufferedFileReader in = open()) {
       checkHeader(in);
       long entries = 0;
-      for (long at; (at = outline.sizeBytes) < in.sizeBytes(); entries++) {
+      for (long at; (at = index.sizeBytes) < in.sizeBytes(); entries++) {
         Optional<byte[]> body = bodyAt(in, at);
         if (body.isEmpty()) {
-          refuseDamage(in, at);
+          requireTornTail(in, at);
           LOG.warn(
               "removed {} bytes at the end of {} in {}: an interrupted, unacknowledged write",
               in.sizeBytes() - at,
@@ -128,27 +130,27 @@ final class CutsFile {
           isTruncated = true;
           break;
         }
-        CutsEntry entry = entry(body.get(), at);
-        outline.add(entry, ENTRY_HEADER_BYTES + body.get().length);
-        sink.take(entry);
+        CutsFileEntry entry = decodeEntry(body.get(), at);
+        index.add(entry, ENTRY_HEADER_BYTES + body.get().length);
+        sink.accept(entry);
       }
       return entries;
     }
   }
 
   /** Reads {@code count} cuts with consecutive gids, all of which must be in the file. */
-  List<Cut> cuts(long firstGid, int count) throws IOException {
+  List<Cut> readCuts(long firstGid, int count) throws IOException {
     List<Cut> found = new ArrayList<>();
-    Map.Entry<Long, Long> near = outline.offsets.floorEntry(firstGid);
-    try (FileWindow in = open()) {
+    Map.Entry<Long, Long> near = index.offsets.floorEntry(firstGid);
+    try (BufferedFileReader in = open()) {
       for (long at = near == null ? HEADER_BYTES : near.getValue(); found.size() < count; ) {
         Optional<byte[]> body = bodyAt(in, at);
         if (body.isEmpty())
-          throw damaged(
+          throw damagedError(
               "there is no valid entry at byte %d (while looking for gid %d)"
                   .formatted(at, firstGid + found.size()));
-        CutsEntry entry = entry(body.get(), at);
-        outline.note(entry, at);
+        CutsFileEntry entry = decodeEntry(body.get(), at);
+        index.note(entry, at);
         for (Cut cut : entry.allCuts())
           if (found.size() < count && cut.gid() == firstGid + found.size()) found.add(cut);
         at += ENTRY_HEADER_BYTES + body.get().length;
@@ -157,9 +159,9 @@ final class CutsFile {
     return found;
   }
 
-  private FileWindow open() throws IOException {
-    if (!directory.has(NAME)) throw damaged("it is missing");
-    return new FileWindow(directory.openDevice(NAME), ENTRY_HEADER_BYTES + BODY_BYTES_MAX);
+  private BufferedFileReader open() throws IOException {
+    if (!directory.exists(NAME)) throw damagedError("it is missing");
+    return new BufferedFileReader(directory.openDevice(NAME), ENTRY_HEADER_BYTES + BODY_BYTES_MAX);
   }
 
   /** Whether {@link #read} found an incomplete or damaged entry at the end. */
@@ -167,44 +169,44 @@ final class CutsFile {
     return isTruncated;
   }
 
-  private void checkHeader(FileWindow window) throws IOException {
-    if (window.sizeBytes() < HEADER_BYTES) throw damaged("its header is incomplete");
-    ByteBuffer in = window.at(0, HEADER_BYTES);
+  private void checkHeader(BufferedFileReader window) throws IOException {
+    if (window.sizeBytes() < HEADER_BYTES) throw damagedError("its header is incomplete");
+    ByteBuffer in = window.slice(0, HEADER_BYTES);
     if (in.getLong(0) != MAGIC || in.getInt(12) != checksum(in.slice(0, 12)))
-      throw damaged("it does not have a valid cuts file header");
+      throw damagedError("it does not have a valid cuts file header");
     if (in.getInt(8) != VERSION)
       throw new IOException(
           "%s in %s: the format version is %d, but this release reads version %d"
               .formatted(NAME, directory.description(), in.getInt(8), VERSION));
   }
 
-  private CutsEntry entry(byte[] body, long at) throws IOException {
+  private CutsFileEntry decodeEntry(byte[] body, long at) throws IOException {
     try {
-      return Cbor.read(body, CutsEntry.class);
+      return Cbor.read(body, CutsFileEntry.class);
     } catch (MalformedFrameException e) {
-      throw damaged(
+      throw damagedError(
           "the entry at byte %d has a valid checksum, but %s".formatted(at, e.getMessage()));
     }
   }
 
-  private void refuseDamage(FileWindow in, long at) throws IOException {
+  private void requireTornTail(BufferedFileReader in, long at) throws IOException {
     for (long next = at + 1; next <= in.sizeBytes() - ENTRY_HEADER_BYTES; next++) {
       if (bodyAt(in, next).isPresent()) {
-        throw damaged(
+        throw damagedError(
             "the entry at byte %d is invalid, but a valid entry follows at byte %d, so this is not an interrupted write"
                 .formatted(at, next));
       }
     }
   }
 
-  private static Optional<byte[]> bodyAt(FileWindow window, long at) throws IOException {
+  private static Optional<byte[]> bodyAt(BufferedFileReader window, long at) throws IOException {
     long left = window.sizeBytes() - at - ENTRY_HEADER_BYTES;
     if (left < 0) return Optional.empty();
-    ByteBuffer in = window.at(at, ENTRY_HEADER_BYTES);
+    ByteBuffer in = window.slice(at, ENTRY_HEADER_BYTES);
     int length = in.getInt(4);
     if (in.getInt(0) != ENTRY_MAGIC || length < 1 || length > Math.min(BODY_BYTES_MAX, left))
       return Optional.empty();
-    in = window.at(at, ENTRY_HEADER_BYTES + length);
+    in = window.slice(at, ENTRY_HEADER_BYTES + length);
     byte[] body = new byte[length];
     in.get(ENTRY_HEADER_BYTES, body);
     return in.getInt(8) == checksum(in.slice(0, 8), ByteBuffer.wrap(body))
@@ -212,26 +214,26 @@ final class CutsFile {
         : Optional.empty();
   }
 
-  private IOException damaged(String found) {
+  private IOException damagedError(String found) {
     return new DamagedCutsException("%s in %s: %s".formatted(NAME, directory.description(), found));
   }
 
   // ---- writing
 
   /** Replaces the file with one that contains these entries. Durable when this returns. */
-  void publish(Content content) throws IOException {
-    giveUp();
-    Outline next = new Outline();
+  void rewrite(EntrySource entrySource) throws IOException {
+    abandonFile();
+    OffsetIndex next = new OffsetIndex();
     directory.delete(TEMPORARY);
-    try (AppendFile out = directory.append(TEMPORARY)) {
+    try (AppendFile out = directory.openForAppend(TEMPORARY)) {
       ByteArrayOutputStream gathered = new ByteArrayOutputStream();
       gathered.writeBytes(header());
-      content.writeTo(entry -> {
+      entrySource.writeTo(entry -> {
         if (gathered.size() >= WRITE_BYTES) {
           out.append(ByteBuffer.wrap(gathered.toByteArray()));
           gathered.reset();
         }
-        byte[] bytes = bytes(entry);
+        byte[] bytes = encode(entry);
         gathered.writeBytes(bytes);
         next.add(entry, bytes.length);
       });
@@ -240,40 +242,40 @@ final class CutsFile {
     }
     // If the rename fails, the name may refer to the old or the new file. Both contain all kept
     // cuts.
-    outline = new Outline();
+    index = new OffsetIndex();
     directory.rename(TEMPORARY, NAME);
-    outline = next;
+    index = next;
     directory.sync();
-    file = Optional.of(directory.append(NAME));
+    file = Optional.of(directory.openForAppend(NAME));
   }
 
   /**
-   * Whether {@link #publish} should be called instead of {@link #append}.
+   * Whether {@link #rewrite} should be called instead of {@link #append}.
    *
    * @param needed number of cuts that a new file would have
    */
-  boolean wantsPublishing(int needed) {
-    return file.isEmpty() || outline.cuts - needed > Math.max(OBSOLETE_MAX, needed);
+  boolean needsRewrite(int needed) {
+    return file.isEmpty() || index.cuts - needed > Math.max(OBSOLETE_MAX, needed);
   }
 
   /** Appends an entry durably. After a failure, the file has to be published again. */
-  void append(CutsEntry entry) throws IOException {
+  void append(CutsFileEntry entry) throws IOException {
     AppendFile open =
         file.orElseThrow(
             () -> new IllegalStateException("cannot append to a file after a failed write"));
-    byte[] bytes = bytes(entry);
+    byte[] bytes = encode(entry);
     boolean durable = false;
     try {
       open.append(ByteBuffer.wrap(bytes));
       open.sync();
-      outline.add(entry, bytes.length);
+      index.add(entry, bytes.length);
       durable = true;
     } finally {
-      if (!durable) giveUp();
+      if (!durable) abandonFile();
     }
   }
 
-  void giveUp() {
+  void abandonFile() {
     Optional<AppendFile> old = file;
     file = Optional.empty();
     try {
@@ -293,7 +295,7 @@ final class CutsFile {
     return out.putInt(checksum(out.slice(0, 12))).array();
   }
 
-  private static byte[] bytes(CutsEntry entry) {
+  private static byte[] encode(CutsFileEntry entry) {
     byte[] body = Cbor.write(entry);
     ByteBuffer out =
         ByteBuffer.allocate(ENTRY_HEADER_BYTES + body.length).order(ByteOrder.LITTLE_ENDIAN);

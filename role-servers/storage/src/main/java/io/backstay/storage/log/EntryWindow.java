@@ -3,90 +3,90 @@ package io.backstay.storage.log;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A tail's unapplied entries, by number. Not thread-safe: {@link Tail} guards it. */
+/** A tail's unapplied entries, by number. Not thread-safe: {@link LogTail} guards it. */
 final class EntryWindow {
-  private final Entry[] entries;
-  private long next;
-  private long durable;
-  private long applied;
+  private final TailEntry[] entries;
+  private long nextNumber;
+  private long durableNumber;
+  private long removeApplied;
 
   /**
    * @param first number of the next entry; all earlier entries are durable and applied
    */
   EntryWindow(int entriesMax, long first) {
-    this.entries = new Entry[entriesMax];
-    this.next = first;
-    this.durable = first;
-    this.applied = first;
+    this.entries = new TailEntry[entriesMax];
+    this.nextNumber = first;
+    this.durableNumber = first;
+    this.removeApplied = first;
   }
 
   /** Inserts the durable but unapplied entries left by a crash, ahead of any new entries. */
-  void adopt(List<Entry> found) {
-    for (Entry entry : found) entries[slot(entry.number())] = entry;
-    if (!found.isEmpty()) applied = found.getFirst().number();
+  void adopt(List<TailEntry> found) {
+    for (TailEntry entry : found) entries[slot(entry.number())] = entry;
+    if (!found.isEmpty()) removeApplied = found.getFirst().number();
   }
 
   private int slot(long number) {
     return (int) (number % entries.length);
   }
 
-  long next() {
-    return next;
+  long nextNumber() {
+    return nextNumber;
   }
 
   /** Number of the first entry that is not durable. */
-  long durable() {
-    return durable;
+  long durableNumber() {
+    return durableNumber;
   }
 
   /** Number of the first entry that is not applied. */
-  long applied() {
-    return applied;
+  long removeApplied() {
+    return removeApplied;
   }
 
   boolean allDurable() {
-    return durable == next;
+    return durableNumber == nextNumber;
   }
 
   boolean allApplied() {
-    return applied == next;
+    return removeApplied == nextNumber;
   }
 
-  boolean hasRoomFor(int more) {
-    return next + more - applied <= entries.length;
+  boolean hasSpaceFor(int more) {
+    return nextNumber + more - removeApplied <= entries.length;
   }
 
-  void add(Entry entry) {
+  void add(TailEntry entry) {
     entries[slot(entry.number())] = entry;
-    next++;
+    nextNumber++;
   }
 
-  void durable(long end) {
-    durable = end;
+  void durableNumber(long end) {
+    durableNumber = end;
   }
 
   /** The oldest unapplied entry, which must exist. */
-  Entry firstToApply() {
-    return entries[slot(applied)];
+  TailEntry firstToApply() {
+    return entries[slot(removeApplied)];
   }
 
   /** The next entries that are durable but not applied. Empty if there are none. */
-  List<Entry> toApply(int entriesMax, long bytesMax) {
-    List<Entry> some = new ArrayList<>();
+  List<TailEntry> nextToApply(int entriesMax, long bytesMax) {
+    List<TailEntry> some = new ArrayList<>();
     long bytes = 0;
-    for (long number = applied;
-        number < durable && some.size() < entriesMax && bytes < bytesMax;
+    for (long number = removeApplied;
+        number < durableNumber && some.size() < entriesMax && bytes < bytesMax;
         number++) {
-      Entry entry = entries[slot(number)];
+      TailEntry entry = entries[slot(number)];
       some.add(entry);
-      if (entry.kind() == Entry.Kind.WRITE) bytes += entry.lengthBytes();
+      if (entry.kind() == TailEntry.Kind.WRITE) bytes += entry.lengthBytes();
     }
     return some;
   }
 
   /** Removes these entries, which are the oldest ones. */
-  void applied(List<Entry> done) {
-    for (Entry entry : done) entries[slot(entry.number())] = null;
-    applied = done.getLast().number() + 1;
+  void removeApplied(List<TailEntry> done) {
+    for (TailEntry entry : done) entries[slot(entry.number())] = null;
+    removeApplied = done.getLast().number() + 1;
   }
 }

@@ -17,16 +17,16 @@ import java.util.concurrent.ExecutionException;
  */
 final class LiveImage implements BlockDevice {
   private final LoggedVolume volume;
-  private final VolumeReads reads;
-  private final Tail tail;
+  private final LoggedVolumeReader reader;
+  private final LogTail tail;
   private final int alignmentBytes;
 
   /**
    * @param alignmentBytes alignment of the data device
    */
-  LiveImage(LoggedVolume volume, VolumeReads reads, Tail tail, int alignmentBytes) {
+  LiveImage(LoggedVolume volume, LoggedVolumeReader reader, LogTail tail, int alignmentBytes) {
     this.volume = volume;
-    this.reads = reads;
+    this.reader = reader;
     this.tail = tail;
     this.alignmentBytes = alignmentBytes;
   }
@@ -43,19 +43,19 @@ final class LiveImage implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer into) throws IOException {
-    long end = reads.readWaiting(offset, into);
-    CompletableFuture<Integer> answer = new CompletableFuture<>();
-    int error = tail.flush(end, answer::complete);
-    if (error == Export.LATER) error = await(answer);
+    long end = reader.readBlocking(offset, into);
+    CompletableFuture<Integer> callback = new CompletableFuture<>();
+    int error = tail.flush(end, callback::complete);
+    if (error == Export.DEFERRED) error = await(callback);
     if (error != Export.DONE)
       throw new IOException(
           "cannot flush the log of %s, so the data that was read will not be sent: error %d"
               .formatted(volume.name(), error));
   }
 
-  private int await(CompletableFuture<Integer> answer) throws IOException {
+  private int await(CompletableFuture<Integer> callback) throws IOException {
     try {
-      return answer.get();
+      return callback.get();
     } catch (ExecutionException e) {
       throw new IllegalStateException(e);
     } catch (InterruptedException e) {
@@ -65,28 +65,28 @@ final class LiveImage implements BlockDevice {
   }
 
   @Override
-  public long nextData(long offset) throws IOException {
+  public long nextDataOffset(long offset) throws IOException {
     long end = sizeBytes();
-    long next = offset < end ? reads.nextData(offset, end) : end;
+    long next = offset < end ? reader.nextData(offset, end) : end;
     return next < end ? next - next % alignmentBytes : end;
   }
 
   @Override
   public void write(long offset, ByteBuffer from) {
-    throw readOnly();
+    throw readOnlyError();
   }
 
   @Override
   public void zero(long offset, long lengthBytes) {
-    throw readOnly();
+    throw readOnlyError();
   }
 
   @Override
   public void flush() {
-    throw readOnly();
+    throw readOnlyError();
   }
 
-  private IllegalStateException readOnly() {
+  private IllegalStateException readOnlyError() {
     return new IllegalStateException("the image of %s is read-only".formatted(volume.name()));
   }
 

@@ -2,12 +2,12 @@ package io.backstay.storage.log;
 
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Devices.Caching;
-import io.backstay.seam.Guard;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.DeviceProvider.CacheMode;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.SuperSector;
-import io.backstay.wlog.SuperSectors;
+import io.backstay.wlog.SuperSectorPair;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,30 +16,30 @@ import java.util.Optional;
 /** A log device in walb's format: a super sector, and a ring addressed by lsid. */
 final class LogDevice implements Closeable {
   /** Minimum device size: enough for the first super sector. */
-  static final int BYTES_MIN = SuperSectors.HEAD_OFFSET_BYTES + SuperSectors.HEAD_BYTES;
+  static final int BYTES_MIN = SuperSectorPair.HEAD_OFFSET_BYTES + SuperSectorPair.HEAD_BYTES;
 
   private static final int ZERO_BYTES = 1 << 20;
 
   private final BlockDevice device;
   private final LogLayout layout;
-  private final Guard flushing = new Guard();
+  private final CloseableLock flushLock = new CloseableLock();
   private Optional<IOException> flushFailure = Optional.empty();
   private Optional<TailMemory> tail = Optional.empty();
-  private volatile SuperSector stored;
+  private volatile SuperSector superSector;
 
-  private LogDevice(BlockDevice device, SuperSector stored) {
+  private LogDevice(BlockDevice device, SuperSector superSector) {
     this.device = device;
-    this.layout = stored.layout();
-    this.stored = stored;
+    this.layout = superSector.layout();
+    this.superSector = superSector;
   }
 
   /**
    * @throws MalformedLogException if it is not a log device
    */
   static LogDevice open(BlockDevice device) throws IOException {
-    ByteBuffer head = BufferPool.aligned(SuperSectors.HEAD_BYTES);
-    device.read(SuperSectors.HEAD_OFFSET_BYTES, head);
-    SuperSector found = SuperSectors.read(head.flip()).chosen();
+    ByteBuffer head = BufferPool.allocateAligned(SuperSectorPair.HEAD_BYTES);
+    device.read(SuperSectorPair.HEAD_OFFSET_BYTES, head);
+    SuperSector found = SuperSectorPair.read(head.flip()).validSector();
     if (found.blockBytes() != LogLayout.LOG_BLOCK) {
       throw new MalformedLogException(
           "%s has a block size of %d bytes, but this release supports only %d"
@@ -62,30 +62,31 @@ final class LogDevice implements Closeable {
     LogDevice log = new LogDevice(device, sector);
     log.writeZeroes(0, sector.layout().sizeBytes());
     log.flush();
-    log.store(sector);
+    log.writeSuperSector(sector);
     return log;
   }
 
   /** As {@link #format(BlockDevice, SuperSector)}, for the device of a new volume. */
-  static SuperSector format(VolumeParts parts, long volumeBytes) throws IOException {
-    try (BlockDevice device = parts.devices().openAlone(parts.logPath(), Caching.DIRECT)) {
+  static SuperSector format(LogContext context, long volumeBytes) throws IOException {
+    try (BlockDevice device =
+        context.devices().openExclusive(context.logPath(), CacheMode.DIRECT)) {
       LogLayout layout = LogLayout.forDevice(LogLayout.LOG_BLOCK, device.sizeBytes());
-      long needed = (long) LogRing.RING_TAILS_MIN * parts.settings().tailBlocks();
+      long needed = (long) LogRing.RING_TAILS_MIN * context.settings().tailBlocks();
       if (layout.ringBlocks() < needed) {
         throw new IOException(
             "%s has space for a log of %d blocks, but a tail of %d KiB requires %d: enlarge the log or shrink the tail"
                 .formatted(
-                    device, layout.ringBlocks(), parts.settings().tailBytes() >> 10, needed));
+                    device, layout.ringBlocks(), context.settings().tailBytes() >> 10, needed));
       }
       SuperSector sector =
           SuperSector.format(
               layout,
-              parts.time().random().nextInt(),
-              Opening.newSession(parts),
-              nameFor(parts.volume()),
+              context.env().random().nextInt(),
+              LogOpener.newSessionUuid(context),
+              nameFor(context.volume()),
               0,
               volumeBytes / LogLayout.SECTOR_BYTES);
-      return format(device, sector).stored();
+      return format(device, sector).superSector();
     }
   }
 
@@ -99,41 +100,42 @@ final class LogDevice implements Closeable {
   }
 
   /** The durable super sector. */
-  SuperSector stored() {
-    return stored;
+  SuperSector superSector() {
+    return superSector;
   }
 
   /** Durably writes both copies of the super sector: copy 2, then copy 1 (rule L4). */
-  void store(SuperSector sector) throws IOException {
-    ByteBuffer block = BufferPool.aligned(LogLayout.LOG_BLOCK);
+  void writeSuperSector(SuperSector sector) throws IOException {
+    ByteBuffer block = BufferPool.allocateAligned(LogLayout.LOG_BLOCK);
     sector.write(block);
-    device.write(layout.secondSuperBytes(), block.flip());
+    device.write(layout.secondSuperOffsetBytes(), block.flip());
     flush();
     device.write(LogLayout.FIRST_SUPER_BYTES, block.rewind());
     flush();
-    stored = sector;
+    superSector = sector;
   }
 
   void read(long lsid, ByteBuffer blocks) throws IOException {
-    eachLap(lsid, blocks, device::read);
+    forEachSegment(lsid, blocks, device::read);
   }
 
   /** The data is durable only after {@link #flush}. */
   void write(long lsid, ByteBuffer blocks) throws IOException {
-    eachLap(lsid, blocks, device::write);
+    forEachSegment(lsid, blocks, device::write);
   }
 
-  private interface Access {
-    void at(long offset, ByteBuffer bytes) throws IOException;
+  private interface SegmentAction {
+    void apply(long offset, ByteBuffer bytes) throws IOException;
   }
 
   /** Splits the I/O at the point where the ring wraps. */
-  private void eachLap(long lsid, ByteBuffer blocks, Access access) throws IOException {
+  private void forEachSegment(long lsid, ByteBuffer blocks, SegmentAction segmentAction)
+      throws IOException {
     long at = lsid;
     while (blocks.hasRemaining()) {
       int length =
           (int) Math.min(blocks.remaining(), layout.blocksToRingEnd(at) * LogLayout.LOG_BLOCK);
-      access.at(layout.physicalBytes(at), blocks.slice(blocks.position(), length));
+      segmentAction.apply(layout.physicalOffsetBytes(at), blocks.slice(blocks.position(), length));
       blocks.position(blocks.position() + length);
       at += length / LogLayout.LOG_BLOCK;
     }
@@ -144,42 +146,42 @@ final class LogDevice implements Closeable {
    * might otherwise report success even though data was lost (rule L3).
    */
   void flush() throws IOException {
-    flushing.lock();
+    flushLock.lock();
     try {
       if (flushFailure.isPresent())
         throw new IOException(
             "an earlier flush of %s failed: %s".formatted(device, flushFailure.get().getMessage()),
             flushFailure.get());
-      tail.ifPresent(memory -> memory.doubt(TailMemory.Doubt.LOG));
+      tail.ifPresent(memory -> memory.setFlushMark(TailMemory.FlushMark.LOG));
       device.flush();
-      tail.ifPresent(memory -> memory.settle(TailMemory.Doubt.LOG));
+      tail.ifPresent(memory -> memory.clearFlushMark(TailMemory.FlushMark.LOG));
     } catch (IOException e) {
       if (flushFailure.isEmpty()) flushFailure = Optional.of(e);
       throw e;
     } finally {
-      flushing.unlock();
+      flushLock.unlock();
     }
   }
 
   /** From now on, each flush in progress is marked in the given tail. */
-  void noteFlushes(TailMemory memory) {
-    try (var _ = flushing.hold()) {
+  void markFlushesIn(TailMemory memory) {
+    try (var _ = flushLock.acquire()) {
       tail = Optional.of(memory);
     }
   }
 
   /** Zeroes these blocks. Durable when this returns. */
-  void clear(long lsid, long blocks) throws IOException {
+  void zeroBlocks(long lsid, long blocks) throws IOException {
     long first = Math.min(blocks, layout.blocksToRingEnd(lsid));
-    writeZeroes(layout.physicalBytes(lsid), first * LogLayout.LOG_BLOCK);
+    writeZeroes(layout.physicalOffsetBytes(lsid), first * LogLayout.LOG_BLOCK);
     if (first < blocks)
-      writeZeroes(layout.physicalBytes(lsid + first), (blocks - first) * LogLayout.LOG_BLOCK);
+      writeZeroes(layout.physicalOffsetBytes(lsid + first), (blocks - first) * LogLayout.LOG_BLOCK);
     flush();
   }
 
   /** Writes zeroes instead of punching a hole: see {@link #format}. */
   private void writeZeroes(long offset, long lengthBytes) throws IOException {
-    ByteBuffer zeroes = BufferPool.aligned(ZERO_BYTES);
+    ByteBuffer zeroes = BufferPool.allocateAligned(ZERO_BYTES);
     long end = offset + lengthBytes;
     for (long at = offset; at < end; at += ZERO_BYTES)
       device.write(at, zeroes.clear().limit((int) Math.min(ZERO_BYTES, end - at)));

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -11,28 +11,30 @@ import java.util.Optional;
  *
  * @param cuts the kept cuts, oldest first; only the newest ones if there are hundreds
  * @param cutCount number of kept cuts
- * @param givenUp set if the log was full and was discarded (rule L6), or was rolled back (rule P3)
+ * @param discarded set if the log was full and was discarded (rule L6), or was rolled back (rule
+ *     P3)
  */
-public record LogHistory(Session session, List<Cut> cuts, int cutCount, Optional<GivenUp> givenUp) {
+public record LogHistory(
+    LogSession session, List<Cut> cuts, int cutCount, Optional<DiscardedLog> discarded) {
   /**
    * @param sentUpTo lsid; later cuts can never be restored
    * @param rolledBack if this server was rolled back (rule P3), describes the log that now exists
    *     only on other servers
    */
-  public record GivenUp(long sentUpTo, Instant time, Optional<String> rolledBack) {}
+  public record DiscardedLog(long sentUpTo, Instant time, Optional<String> rolledBack) {}
 
   /** Whether cuts are made and log is kept for an archive. */
   public boolean isProtected() {
-    return !session.isLocal() && givenUp.isEmpty();
+    return !session.isLocal() && discarded.isEmpty();
   }
 
   /** If this server was rolled back, describes the log that now exists only on other servers. */
   public Optional<String> rolledBack() {
-    return givenUp.flatMap(GivenUp::rolledBack);
+    return discarded.flatMap(DiscardedLog::rolledBack);
   }
 
   /** Whether the log of this cut was discarded before it reached an archive. */
   public boolean isNeverRestorable(Cut cut) {
-    return givenUp.isPresent() && cut.lsid() > givenUp.get().sentUpTo();
+    return discarded.isPresent() && cut.lsid() > discarded.get().sentUpTo();
   }
 }

@@ -17,7 +17,7 @@ public record LogPosition(
    * Whether the log is so low on space that a checkpoint is needed. The checkpoint should finish
    * before writers have to wait (rule L6).
    */
-  boolean wantsCheckpoint() {
+  boolean needsCheckpoint() {
     long free = capacityBlocks - (latest - oldest);
     return full || durable - written > Math.min(capacityBlocks / 2, free);
   }

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
-import io.backstay.model.OnLogFull;
-import io.backstay.seam.Time;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.seam.Env;
 import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,21 +23,22 @@ final class LogRetention {
   private static final int RESERVE_PARTS = 32;
 
   private final String volume;
-  private final Cuts cuts;
-  private final Cutter cutter;
-  private final Time time;
-  private volatile OnLogFull onFull;
+  private final CutStore cuts;
+  private final CutScheduler cutScheduler;
+  private final Env env;
+  private volatile LogFullPolicy onFull;
   private volatile long released;
 
-  LogRetention(String volume, Cuts cuts, Cutter cutter, OnLogFull onFull, Time time) {
+  LogRetention(
+      String volume, CutStore cuts, CutScheduler cutScheduler, LogFullPolicy onFull, Env env) {
     this.volume = volume;
     this.cuts = cuts;
-    this.cutter = cutter;
+    this.cutScheduler = cutScheduler;
     this.onFull = onFull;
-    this.time = time;
+    this.env = env;
   }
 
-  void onFull(OnLogFull now) {
+  void onFull(LogFullPolicy now) {
     onFull = now;
   }
 
@@ -53,19 +54,19 @@ final class LogRetention {
    * @param stored the current {@code oldest}
    * @param needed number of free blocks needed by waiting writers
    */
-  long oldest(long stored, long written, LogPosition now, long needed) {
-    if (!cuts.isProtecting()) return written;
-    long wanted = forgetCuts(stored, Math.max(stored, Math.min(released, written)));
+  long computeOldest(long stored, long written, LogPosition now, long needed) {
+    if (!cuts.isRetainingLog()) return written;
+    long wanted = pruneCuts(stored, Math.max(stored, Math.min(released, written)));
     long free = now.capacityBlocks() - (now.latest() - wanted);
     boolean full = free < Math.max(needed, now.capacityBlocks() / RESERVE_PARTS);
-    if (!full || wanted == written || onFull == OnLogFull.BLOCK) return wanted;
-    return giveUp(wanted, written);
+    if (!full || wanted == written || onFull == LogFullPolicy.BLOCK) return wanted;
+    return discardLog(wanted, written);
   }
 
   /** Drops the cuts below {@code wanted} and returns that lsid, or {@code stored} on failure. */
-  private long forgetCuts(long stored, long wanted) {
+  private long pruneCuts(long stored, long wanted) {
     try {
-      cuts.forgetBelow(wanted);
+      cuts.removeBelow(wanted);
       return wanted;
     } catch (IOException e) {
       LOG.error(
@@ -76,9 +77,9 @@ final class LogRetention {
     }
   }
 
-  private long giveUp(long wanted, long written) {
+  private long discardLog(long wanted, long written) {
     try {
-      cutter.endWith(() -> cuts.overflow(wanted, time.now()));
+      cutScheduler.endSessionWith(() -> cuts.overflow(wanted, env.now()));
       LOG.error(
           "volume {}: its log is full. {} blocks starting at lsid {} were discarded before"
               + " they reached an archive. The volume is not protected until the next hash or full"

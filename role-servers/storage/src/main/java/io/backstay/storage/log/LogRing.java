@@ -29,7 +29,7 @@ import java.util.Optional;
  * loses at most that many blocks of log, and recovery overwrites that many blocks after the end of
  * the log with zeroes.
  *
- * <p>Not thread-safe: {@link Tail} guards it.
+ * <p>Not thread-safe: {@link LogTail} guards it.
  */
 final class LogRing {
 
@@ -54,7 +54,7 @@ final class LogRing {
   private final int packBlocksMax;
   private long oldest;
   private long written;
-  private long latest;
+  private long latestLsid;
   private Optional<OpenPack> open = Optional.empty();
 
   private static final class OpenPack {
@@ -73,21 +73,22 @@ final class LogRing {
    * @param newPack whether the record starts a new pack
    * @param paddingBlocks blocks of padding in front of it, 0 for none
    */
-  record Place(long pack, boolean newPack, long paddingLsid, int paddingBlocks, long lsid) {}
+  record RecordPlacement(
+      long pack, boolean newPack, long paddingLsid, int paddingBlocks, long lsid) {}
 
   /**
    * @param ringBlocks at least four times the tail
    */
-  LogRing(long ringBlocks, int tailBlocks, long oldest, long written, long latest) {
+  LogRing(long ringBlocks, int tailBlocks, long oldest, long written, long latestLsid) {
     if (ringBlocks < (long) RING_TAILS_MIN * tailBlocks) {
       throw new IllegalArgumentException(
           "a ring of %d blocks with a tail of %d: the ring must be at least %d times as large as the tail"
               .formatted(ringBlocks, tailBlocks, RING_TAILS_MIN));
     }
-    if (oldest > written || written > latest || latest - oldest > ringBlocks - tailBlocks) {
+    if (oldest > written || written > latestLsid || latestLsid - oldest > ringBlocks - tailBlocks) {
       throw new IllegalArgumentException(
           "the log positions (oldest %d, written %d, latest %d) do not fit a ring of %d blocks with a tail of %d"
-              .formatted(oldest, written, latest, ringBlocks, tailBlocks));
+              .formatted(oldest, written, latestLsid, ringBlocks, tailBlocks));
     }
     this.layout = new LogLayout(LogLayout.LOG_BLOCK, 0, ringBlocks);
     this.ringBlocks = ringBlocks;
@@ -95,7 +96,7 @@ final class LogRing {
     this.packBlocksMax = packBlocksMax(tailBlocks);
     this.oldest = oldest;
     this.written = written;
-    this.latest = latest;
+    this.latestLsid = latestLsid;
   }
 
   /** A pack takes at most a quarter of the tail. */
@@ -117,19 +118,20 @@ final class LogRing {
    *
    * @param dataBlocks 0 for a discard
    */
-  Place place(int dataBlocks) {
+  RecordPlacement placementFor(int dataBlocks) {
     if (open.isPresent()) {
       OpenPack pack = open.get();
-      int padding = padding(latest, dataBlocks);
+      int padding = padding(latestLsid, dataBlocks);
       int records = pack.records + (padding > 0 ? 2 : 1);
-      long blocks = latest + padding + dataBlocks - pack.lsid;
+      long blocks = latestLsid + padding + dataBlocks - pack.lsid;
       boolean fits =
           records <= PACK_RECORDS_MAX && blocks <= packBlocksMax && !(padding > 0 && pack.padded);
-      if (fits) return new Place(pack.lsid, false, latest, padding, latest + padding);
+      if (fits)
+        return new RecordPlacement(pack.lsid, false, latestLsid, padding, latestLsid + padding);
     }
-    long first = latest + 1;
+    long first = latestLsid + 1;
     int padding = padding(first, dataBlocks);
-    return new Place(latest, true, first, padding, first + padding);
+    return new RecordPlacement(latestLsid, true, first, padding, first + padding);
   }
 
   private int padding(long lsid, int dataBlocks) {
@@ -137,16 +139,16 @@ final class LogRing {
   }
 
   /** Whether the blocks up to this lsid are free (rules L5, L6). */
-  boolean hasRoom(long endLsid) {
+  boolean hasSpace(long endLsid) {
     return endLsid - oldest <= ringBlocks - tailBlocks;
   }
 
-  void take(Place place, int dataBlocks) {
-    if (place.newPack()) open = Optional.of(new OpenPack(place.pack()));
+  void allocate(RecordPlacement placement, int dataBlocks) {
+    if (placement.newPack()) open = Optional.of(new OpenPack(placement.pack()));
     OpenPack pack = open.orElseThrow();
-    pack.records += place.paddingBlocks() > 0 ? 2 : 1;
-    pack.padded |= place.paddingBlocks() > 0;
-    latest = place.lsid() + dataBlocks;
+    pack.records += placement.paddingBlocks() > 0 ? 2 : 1;
+    pack.padded |= placement.paddingBlocks() > 0;
+    latestLsid = placement.lsid() + dataBlocks;
   }
 
   /** Closes the open pack. The next record starts a new one. */
@@ -159,21 +161,24 @@ final class LogRing {
    * super sector.
    */
   void release(long newOldest, long newWritten) {
-    if (newOldest < oldest || newWritten < written || newOldest > newWritten || newWritten > latest)
+    if (newOldest < oldest
+        || newWritten < written
+        || newOldest > newWritten
+        || newWritten > latestLsid)
       throw new IllegalArgumentException(
           "cannot move to oldest %d, written %d from oldest %d, written %d, latest %d"
-              .formatted(newOldest, newWritten, oldest, written, latest));
+              .formatted(newOldest, newWritten, oldest, written, latestLsid));
     oldest = newOldest;
     written = newWritten;
   }
 
   /** The next free lsid. */
-  long latest() {
-    return latest;
+  long latestLsid() {
+    return latestLsid;
   }
 
   LogPosition position(long durable, boolean full) {
-    return new LogPosition(oldest, written, durable, latest, capacityBlocks(), full);
+    return new LogPosition(oldest, written, durable, latestLsid, capacityBlocks(), full);
   }
 
   /** The maximum length of the log, in blocks. */

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.model.OnLogFull;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.wlog.LogLayout;
 import java.time.Duration;
 import java.util.Objects;
@@ -20,7 +20,7 @@ public record LogSettings(
     int tailBytes,
     Duration checkpointInterval,
     Duration cutInterval,
-    OnLogFull onFull,
+    LogFullPolicy onFull,
     long cutBytes) {
   public static final long CUT_BYTES = 32 << 20;
   private static final long CUT_BYTES_MIN = 64 << 10;
@@ -53,12 +53,12 @@ public record LogSettings(
   }
 
   public LogSettings(
-      int tailBytes, Duration checkpointInterval, Duration cutInterval, OnLogFull onFull) {
+      int tailBytes, Duration checkpointInterval, Duration cutInterval, LogFullPolicy onFull) {
     this(tailBytes, checkpointInterval, cutInterval, onFull, CUT_BYTES);
   }
 
   public LogSettings(int tailBytes, Duration checkpointInterval) {
-    this(tailBytes, checkpointInterval, CUT_INTERVAL, OnLogFull.OVERFLOW);
+    this(tailBytes, checkpointInterval, CUT_INTERVAL, LogFullPolicy.OVERFLOW);
   }
 
   int tailBlocks() {

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.Gate;
+import io.backstay.seam.WakeSignal;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,16 +23,16 @@ import java.util.Optional;
  */
 final class LogWriter implements Runnable {
   /** How long writes are batched if no client is waiting for a flush. This adds no latency. */
-  private static final Duration GATHER = Duration.ofMillis(20);
+  private static final Duration BATCH_DELAY = Duration.ofMillis(20);
 
-  private static final Duration IDLE = Duration.ofSeconds(10);
+  private static final Duration IDLE_WAIT = Duration.ofSeconds(10);
   private static final int WRITE_BLOCKS_MAX = 2 * LogRing.PACK_BLOCKS_MAX;
 
-  private final Tail tail;
+  private final LogTail tail;
   private final LogDevice log;
-  private final Cutter cutter;
-  private final Headers headers;
-  private final Gate work;
+  private final CutScheduler cutScheduler;
+  private final PackHeaderWriter headers;
+  private final WakeSignal work;
 
   /** Written to the device, but not flushed. */
   private final List<PackQueue.Batch> written = new ArrayList<>();
@@ -44,30 +44,30 @@ final class LogWriter implements Runnable {
   private boolean ahead;
 
   /**
-   * @param cutter receives all durable packs
+   * @param cutScheduler receives all durable packs
    */
-  LogWriter(Tail tail, LogDevice log, Cutter cutter) {
+  LogWriter(LogTail tail, LogDevice log, CutScheduler cutScheduler) {
     this.tail = tail;
     this.log = log;
-    this.cutter = cutter;
-    this.headers = new Headers(tail.memory(), () -> log.stored().salt());
-    this.work = tail.gates().log();
+    this.cutScheduler = cutScheduler;
+    this.headers = new PackHeaderWriter(tail.memory(), () -> log.superSector().salt());
+    this.work = tail.signals().log();
   }
 
   @Override
   public void run() {
     try {
       while (!tail.isStoppedAndWritten()) {
-        WriteUrgency demand = tail.demand();
-        switch (demand) {
-          case NONE -> work.await(IDLE);
+        WriteUrgency urgency = tail.writeUrgency();
+        switch (urgency) {
+          case NONE -> work.await(IDLE_WAIT);
           case SOON -> {
             if (ahead) writeNext();
-            else if (!work.await(GATHER)) commit();
+            else if (!work.await(BATCH_DELAY)) commit();
           }
           case FLUSH, NOW -> commit();
         }
-        if (demand != WriteUrgency.NONE) ahead = demand == WriteUrgency.FLUSH;
+        if (urgency != WriteUrgency.NONE) ahead = urgency == WriteUrgency.FLUSH;
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -83,17 +83,17 @@ final class LogWriter implements Runnable {
     if (written.isEmpty()) return;
     log.flush();
     for (PackQueue.Batch batch : written) {
-      tail.durable(batch);
-      cutter.durable(batch.packs());
+      tail.markDurable(batch);
+      cutScheduler.onDurable(batch.packs());
     }
     written.clear();
   }
 
   private void writeNext() throws IOException {
-    Optional<PackQueue.Batch> next = tail.take();
+    Optional<PackQueue.Batch> next = tail.takeBatch();
     if (next.isEmpty()) return;
     PackQueue.Batch batch = next.get();
-    for (PackQueue.Pack pack : batch.packs()) headers.put(pack.lsid(), pack.entries());
+    for (PackQueue.Pack pack : batch.packs()) headers.write(pack.lsid(), pack.entries());
     write(tail.memory(), log, batch.lsid(), batch.endLsid());
     written.add(batch);
   }

@@ -1,13 +1,13 @@
 package io.backstay.storage.log;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Session;
+import io.backstay.model.LogFullPolicy;
+import io.backstay.model.LogSession;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.SuperSector;
@@ -34,7 +34,7 @@ import java.util.function.Consumer;
  * </pre>
  *
  * <p>A read takes the newest data from the tail and the rest from the data device, never from the
- * log. {@link Opening} describes how a volume is opened after a crash.
+ * log. {@link LogOpener} describes how a volume is opened after a crash.
  *
  * <p>The methods of {@link Export} never block, and respond with an NBD error code.
  */
@@ -45,49 +45,50 @@ public final class LoggedVolume implements Export {
   /** The file in the volume's directory that stores its sessions and cuts. */
   public static final String CUTS_FILE = CutsFile.NAME;
 
-  private final VolumeParts parts;
-  private final Tail tail;
+  private final LogContext context;
+  private final LogTail tail;
   private final LogDevice log;
   private final BlockDevice data;
   private final LogState state;
-  private final Cuts cuts;
-  private final Cutter cutter;
+  private final CutStore cuts;
+  private final CutScheduler cutScheduler;
   private final LogRetention retention;
   private final Checkpointer checkpointer;
-  private final SessionSwitch sessions;
-  private final Growth growth;
-  private final VolumeReads reads;
+  private final SessionSwitcher sessions;
+  private final VolumeResizer resizer;
+  private final LoggedVolumeReader reader;
 
   /** Only one session can start at a time. Cuts and resizes are blocked in the meantime. */
   private final ReentrantLock sessionLock = new ReentrantLock();
 
   /** Allows one resize at a time, so that clients never use a part that is still being zeroed. */
-  private final ReentrantLock resizing = new ReentrantLock();
+  private final ReentrantLock resizeLock = new ReentrantLock();
 
   /** Acquire after the session lock, because starting a session waits until all log is applied. */
-  private final ReentrantLock applying = new ReentrantLock();
+  private final ReentrantLock applyLock = new ReentrantLock();
 
-  private final Time time;
+  private final Env env;
   private final SteadyClock clock;
   private final List<Thread> threads = new ArrayList<>();
 
-  private LoggedVolume(VolumeParts parts, Opening.Opened opened) {
-    this.parts = parts;
+  private LoggedVolume(LogContext context, LogOpener.OpenedLog opened) {
+    this.context = context;
     this.tail = opened.tail();
     this.log = opened.log();
     this.data = opened.data();
     this.state = opened.state();
-    this.time = parts.time();
+    this.env = context.env();
     this.clock = opened.clock();
     this.cuts = opened.cuts();
-    LogSettings settings = parts.settings();
-    this.cutter = new Cutter(parts.volume(), tail, cuts, opened.clock(), settings, this::sizeBytes);
-    this.retention = new LogRetention(parts.volume(), cuts, cutter, settings.onFull(), time);
+    LogSettings settings = context.settings();
+    this.cutScheduler =
+        new CutScheduler(context.volume(), tail, cuts, opened.clock(), settings, this::sizeBytes);
+    this.retention = new LogRetention(context.volume(), cuts, cutScheduler, settings.onFull(), env);
     this.checkpointer =
-        new Checkpointer(tail, log, data, retention, settings.checkpointInterval(), time);
-    this.sessions = new SessionSwitch(parts, opened, cutter, checkpointer);
-    this.growth = new Growth(parts.volume(), log, data, checkpointer);
-    this.reads = new VolumeReads(parts.volume(), tail, data, time);
+        new Checkpointer(tail, log, data, retention, settings.checkpointInterval(), env);
+    this.sessions = new SessionSwitcher(context, opened, cutScheduler, checkpointer);
+    this.resizer = new VolumeResizer(context.volume(), log, data, checkpointer);
+    this.reader = new LoggedVolumeReader(context.volume(), tail, data, env);
   }
 
   /**
@@ -96,9 +97,9 @@ public final class LoggedVolume implements Export {
    *
    * @param sizeBytes the volume size, a multiple of 4096
    */
-  public static void format(VolumeParts parts, long sizeBytes) throws IOException {
-    SuperSector sector = LogDevice.format(parts, sizeBytes);
-    Cuts.create(parts.directory(), sector.uuid(), sector.oldestLsid());
+  public static void format(LogContext context, long sizeBytes) throws IOException {
+    SuperSector sector = LogDevice.format(context, sizeBytes);
+    CutStore.create(context.directory(), sector.uuid(), sector.oldestLsid());
   }
 
   /**
@@ -107,28 +108,31 @@ public final class LoggedVolume implements Export {
    *
    * @param found describes the data that exists on other servers but not on this device
    */
-  public static void formatOld(VolumeParts parts, long sizeBytes, String found) throws IOException {
-    format(parts, sizeBytes);
-    Cuts cuts = Cuts.open(parts.directory(), parts.time().random());
+  public static void formatRolledBack(LogContext context, long sizeBytes, String found)
+      throws IOException {
+    format(context, sizeBytes);
+    CutStore cuts = CutStore.open(context.directory(), context.env().random());
     try {
-      cuts.markRolledBack(cuts.session().number(), found, parts.time().now());
+      cuts.markRolledBack(cuts.session().number(), found, context.env().now());
     } finally {
       cuts.close();
     }
   }
 
-  /** Opens the volume as described in {@link Opening}. On return, it is ready to serve clients. */
-  public static LoggedVolume open(VolumeParts parts, boolean lossAccepted) throws IOException {
-    LoggedVolume volume = new LoggedVolume(parts, Opening.open(parts, lossAccepted));
-    volume.begin("log-writer", new LogWriter(volume.tail, volume.log, volume.cutter));
-    volume.begin("applier", new Applier(volume.tail, volume.data, volume.applying));
+  /**
+   * Opens the volume as described in {@link LogOpener}. On return, it is ready to serve clients.
+   */
+  public static LoggedVolume open(LogContext context, boolean lossAccepted) throws IOException {
+    LoggedVolume volume = new LoggedVolume(context, LogOpener.open(context, lossAccepted));
+    volume.begin("log-writer", new LogWriter(volume.tail, volume.log, volume.cutScheduler));
+    volume.begin("applier", new LogApplier(volume.tail, volume.data, volume.applyLock));
     volume.begin("checkpointer", volume.checkpointer);
-    volume.begin("cutter", volume.cutter);
+    volume.begin("cutter", volume.cutScheduler);
     return volume;
   }
 
   private void begin(String name, Runnable body) {
-    threads.add(time.forkPlatform(parts.volume() + "/" + name, body));
+    threads.add(env.forkPlatform(context.volume() + "/" + name, body));
   }
 
   /**
@@ -150,26 +154,26 @@ public final class LoggedVolume implements Export {
   }
 
   /** Called with the data device after all log is applied, and before the device is closed. */
-  public interface Ending {
-    void with(BlockDevice data) throws IOException;
+  public interface FinalStep {
+    void run(BlockDevice data) throws IOException;
   }
 
   /** Like {@link #stop()}, but also runs a final step. */
-  public void stop(Ending ending) throws IOException, InterruptedException {
+  public void stop(FinalStep finalStep) throws IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      stopAlone(ending);
+      stopLocked(finalStep);
     } finally {
       sessionLock.unlock();
     }
   }
 
-  private void stopAlone(Ending ending) throws IOException, InterruptedException {
+  private void stopLocked(FinalStep finalStep) throws IOException, InterruptedException {
     tail.stop();
     checkpointer.stop();
-    cutter.stop();
+    cutScheduler.stop();
     for (Thread thread : threads) thread.join();
-    cutter.finish();
+    cutScheduler.finish();
     checkpointer.checkpoint();
     cuts.close();
     Optional<IOException> failure = tail.failure();
@@ -177,11 +181,11 @@ public final class LoggedVolume implements Export {
         data) {
       if (failure.isPresent())
         throw new IOException(
-            parts.volume() + " was not stopped cleanly: " + failure.get().getMessage(),
+            context.volume() + " was not stopped cleanly: " + failure.get().getMessage(),
             failure.get());
-      ending.with(data);
-      Opening.states(parts).publish(state.asClosed());
-      parts.memories().delete(state.tail());
+      finalStep.run(data);
+      LogOpener.stateFile(context).publish(state.asClosed());
+      context.memories().delete(state.tail());
     }
   }
 
@@ -196,32 +200,32 @@ public final class LoggedVolume implements Export {
   }
 
   /** Whether clients are writing, or just wrote, faster than the log device can handle. */
-  public boolean isPressed() {
-    return tail.pressure().isOn();
+  public boolean isUnderPressure() {
+    return tail.pressure().isActive();
   }
 
   /** Returns a reader that can be used while the log is being written. */
-  public LogExtract extract() {
-    return new LogExtract(log, tail::position);
+  public LogRangeReader newLogReader() {
+    return new LogRangeReader(log, tail::position);
   }
 
   /** A view of the live volume for a backup to read. The backup must make a cut first. */
   public BlockDevice liveImage() {
-    return new LiveImage(this, reads, tail, data.alignmentBytes());
+    return new LiveImage(this, reader, tail, data.alignmentBytes());
   }
 
   /**
    * Takes a snapshot that contains all acknowledged writes. The snapshot is durable on return.
    *
    * @param operation the requesting operation: a retry gets the same snapshot (rule K3)
-   * @throws RefusedException {@code not-protected} if no archive receives the log
+   * @throws BackstayException {@code not-protected} if no archive receives the log
    */
   public Cut snapshot(Optional<String> label, Optional<String> operation)
-      throws RefusedException, IOException, InterruptedException {
+      throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      Optional<Cut> known = operation.flatMap(cuts::madeBy);
-      return known.isPresent() ? known.get() : cutter.cut(true, label, operation);
+      Optional<Cut> known = operation.flatMap(cuts::findByOperation);
+      return known.isPresent() ? known.get() : cutScheduler.cut(true, label, operation);
     } finally {
       sessionLock.unlock();
     }
@@ -232,14 +236,15 @@ public final class LoggedVolume implements Export {
    * requests for a cut wait meanwhile.
    *
    * @param ready receives the cut, whose steps other threads then call
-   * @throws RefusedException {@code not-protected} if no archive receives the log
+   * @throws BackstayException {@code not-protected} if no archive receives the log
    */
-  public void joinCommonSnapshot(Consumer<CommonCut> ready)
-      throws RefusedException, IOException, InterruptedException {
+  public void joinCommonSnapshot(Consumer<SnapshotParticipant> ready)
+      throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      cutter.requireWorking();
-      CommonCut cut = new CommonCut(parts.volume(), tail, cutter, clock);
+      cutScheduler.requireActive();
+      SnapshotParticipant cut =
+          new SnapshotParticipant(context.volume(), tail, cutScheduler, clock);
       ready.accept(cut);
       cut.awaitEnd();
     } finally {
@@ -248,40 +253,40 @@ public final class LoggedVolume implements Export {
   }
 
   /** Like {@link #snapshot}, but the point is for a transfer or backup and may be merged away. */
-  public Cut cut() throws RefusedException, IOException, InterruptedException {
+  public Cut cut() throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      return cutter.cut(false, Optional.empty(), Optional.empty());
+      return cutScheduler.cut(false, Optional.empty(), Optional.empty());
     } finally {
       sessionLock.unlock();
     }
   }
 
   /** Starts tracking which ranges are written. */
-  public WrittenRanges watch() {
-    return tail.watch();
+  public WrittenRangeTracker trackWrites() {
+    return tail.trackWrites();
   }
 
   /**
    * Makes a cut and reads the volume as it was at that cut. Clients may write meanwhile, but their
    * writes stay in the tail, so the read must be quick (rule P13).
    */
-  public <T> T atCut(CutImage.Reading<T> reading)
-      throws RefusedException, IOException, InterruptedException {
+  public <T> T readAtNewCut(CutImage.ReadAction<T> reading)
+      throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
-    applying.lock();
+    applyLock.lock();
     try {
-      Cut cut = cutter.cut(false, Optional.empty(), Optional.empty());
+      Cut cut = cutScheduler.cut(false, Optional.empty(), Optional.empty());
       return reading.read(cut, new CutImage(tail, data, cut.lsid()));
     } finally {
-      applying.unlock();
+      applyLock.unlock();
       sessionLock.unlock();
     }
   }
 
   /** The feed from which the log's sender reads the cuts. */
-  public CutFeed feed() {
-    return new CutFeed(cuts, cutter, tail);
+  public CutFeed cutFeed() {
+    return new CutFeed(cuts, cutScheduler, tail);
   }
 
   /**
@@ -291,28 +296,29 @@ public final class LoggedVolume implements Export {
    * @param number greater than the numbers of all earlier sessions
    * @param firstGid gid of the session's first cut; greater than all earlier gids
    */
-  public Session openSession(int number, SessionUuid uuid, long firstGid)
-      throws RefusedException, IOException, InterruptedException {
+  public LogSession openSession(int number, SessionUuid uuid, long firstGid)
+      throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      return sessions.open(number, uuid, Optional.of(firstGid));
+      return sessions.openSession(number, uuid, Optional.of(firstGid));
     } finally {
       sessionLock.unlock();
     }
   }
 
   /** Starts a local session: the existing log is discarded, and archives receive no further log. */
-  public Session reset() throws RefusedException, IOException, InterruptedException {
+  public LogSession reset() throws BackstayException, IOException, InterruptedException {
     return reset(Integer.MAX_VALUE);
   }
 
   /** Like {@link #reset()}, but does nothing if a higher-numbered session has since started. */
-  public Session reset(int number) throws RefusedException, IOException, InterruptedException {
+  public LogSession reset(int number) throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      Session now = cuts.session();
+      LogSession now = cuts.session();
       if (now.number() > number) return now;
-      return sessions.open(now.number() + 1, Opening.newSession(parts), Optional.empty());
+      return sessions.openSession(
+          now.number() + 1, LogOpener.newSessionUuid(context), Optional.empty());
     } finally {
       sessionLock.unlock();
     }
@@ -324,25 +330,25 @@ public final class LoggedVolume implements Export {
   }
 
   /** Log below this lsid was sent and is not needed any more (rule L4). */
-  public void release(long lsid) {
+  public void releaseLog(long lsid) {
     retention.release(lsid);
-    tail.gates().room().open();
+    tail.signals().space().signal();
   }
 
   /** Changes the cut interval and what happens when the log is full. */
-  public void keepLog(Duration cutInterval, OnLogFull onFull) {
-    cutter.every(cutInterval);
+  public void updateLogSettings(Duration cutInterval, LogFullPolicy onFull) {
+    cutScheduler.setInterval(cutInterval);
     retention.onFull(onFull);
-    tail.gates().room().open();
+    tail.signals().space().signal();
   }
 
   /**
    * Extends the volume's file to at least this length, without changing the volume size.
    *
-   * @throws RefusedException {@code unsupported} if the file cannot be extended
+   * @throws BackstayException {@code unsupported} if the file cannot be extended
    */
-  public void lengthenData(long bytes) throws RefusedException, IOException {
-    growth.lengthenData(bytes);
+  public void extendDataDevice(long bytes) throws BackstayException, IOException {
+    resizer.extendDataDevice(bytes);
   }
 
   /**
@@ -350,19 +356,20 @@ public final class LoggedVolume implements Export {
    * If the volume already has this size, nothing happens.
    *
    * @param newSizeBytes a multiple of 4096
-   * @throws RefusedException {@code would-shrink}, or {@code too-small} if the data device is
+   * @throws BackstayException {@code would-shrink}, or {@code too-small} if the data device is
    *     smaller
    */
-  public void resize(long newSizeBytes) throws RefusedException, IOException, InterruptedException {
-    resizing.lockInterruptibly();
+  public void resize(long newSizeBytes)
+      throws BackstayException, IOException, InterruptedException {
+    resizeLock.lockInterruptibly();
     try {
       // Cuts stay enabled during this step, because zeroing a block device can take a long time.
-      growth.clear(newSizeBytes);
+      resizer.zeroNewRange(newSizeBytes);
       boolean grows = newSizeBytes > sizeBytes();
       recordSize(newSizeBytes);
       cutAtSize(grows);
     } finally {
-      resizing.unlock();
+      resizeLock.unlock();
     }
   }
 
@@ -371,12 +378,12 @@ public final class LoggedVolume implements Export {
    * all restorable points would have the old size.
    */
   private void cutAtSize(boolean grew) throws IOException, InterruptedException {
-    boolean isTold =
+    boolean isNotified =
         cuts.newest().flatMap(Cut::volumeBytes).map(bytes -> bytes == sizeBytes()).orElse(!grew);
-    if (isTold || !cuts.isProtecting()) return;
+    if (isNotified || !cuts.isRetainingLog()) return;
     try {
       cut();
-    } catch (RefusedException e) {
+    } catch (BackstayException e) {
       // The log was discarded in the meantime, or the volume is stopping, so no point is expected.
     }
   }
@@ -384,7 +391,7 @@ public final class LoggedVolume implements Export {
   private void recordSize(long newSizeBytes) throws IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      growth.record(newSizeBytes);
+      resizer.recordSize(newSizeBytes);
     } finally {
       sessionLock.unlock();
     }
@@ -392,26 +399,26 @@ public final class LoggedVolume implements Export {
 
   @Override
   public String name() {
-    return parts.volume();
+    return context.volume();
   }
 
   @Override
-  public Optional<Long> born() {
-    return Optional.of(parts.born());
+  public Optional<Long> createdVersion() {
+    return Optional.of(context.createdVersion());
   }
 
   @Override
   public String description() {
-    return "Backstay volume " + parts.volume();
+    return "Backstay volume " + context.volume();
   }
 
   @Override
   public long sizeBytes() {
-    return growth.sizeBytes();
+    return resizer.sizeBytes();
   }
 
   @Override
-  public boolean readOnly() {
+  public boolean isReadOnly() {
     return false;
   }
 
@@ -421,43 +428,43 @@ public final class LoggedVolume implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Answer answer) {
-    return reads.read(offset, into, answer);
+  public int read(long offset, ByteBuffer into, Callback callback) {
+    return reader.read(offset, into, callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> bytes, int lengthBytes, boolean durable, Answer answer) {
-    return tail.append(ClientWrite.write(offset, lengthBytes, bytes, durable, answer));
+      long offset, List<ByteBuffer> bytes, int lengthBytes, boolean durable, Callback callback) {
+    return tail.append(ClientWrite.write(offset, lengthBytes, bytes, durable, callback));
   }
 
   @Override
-  public int flush(Answer answer) {
-    return tail.flush(Long.MAX_VALUE, answer);
+  public int flush(Callback callback) {
+    return tail.flush(Long.MAX_VALUE, callback);
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
-    return tail.append(ClientWrite.discard(offset, lengthBytes, durable, answer));
+  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+    return tail.append(ClientWrite.discard(offset, lengthBytes, durable, callback));
   }
 
   @Override
-  public int zeroes(
+  public int writeZeroes(
       long offset,
       long lengthBytes,
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Answer answer) {
-    if (!keepSpace) return tail.append(ClientWrite.discard(offset, lengthBytes, durable, answer));
+      Callback callback) {
+    if (!keepSpace) return tail.append(ClientWrite.discard(offset, lengthBytes, durable, callback));
     if (onlyIfFast) return Errno.ENOTSUP;
     // The log has no record type for zeroes that stay allocated, so zeroes are written as data.
-    return tail.append(ClientWrite.zeroes(offset, lengthBytes, durable, answer));
+    return tail.append(ClientWrite.zeroes(offset, lengthBytes, durable, callback));
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
-    reads.extents(offset, lengthBytes, into);
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+    reader.extents(offset, lengthBytes, into);
     return DONE;
   }
 }

@@ -10,9 +10,9 @@ public abstract sealed class LossNotAcceptedException extends IOException
     permits TailMissingException,
         TailDamagedException,
         LogTooShortException,
-        LogOlderException,
+        StaleLogException,
         DamagedCutsException,
-        OldCutsException {
+        CutsMismatchException {
   private static final long serialVersionUID = 1;
 
   LossNotAcceptedException(String message) {

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Entries waiting to be written to the log device, grouped in packs. Not thread-safe: {@link Tail}
- * guards it.
+ * Entries waiting to be written to the log device, grouped in packs. Not thread-safe: {@link
+ * LogTail} guards it.
  */
 final class PackQueue {
   /**
@@ -17,7 +17,8 @@ final class PackQueue {
    * @param firstWrite time of its first record
    * @param closed time when it was closed; later records are in another pack
    */
-  record Pack(long lsid, long endLsid, List<Entry> entries, Instant firstWrite, Instant closed) {}
+  record Pack(
+      long lsid, long endLsid, List<TailEntry> entries, Instant firstWrite, Instant closed) {}
 
   /**
    * Packs to be written and flushed together.
@@ -27,22 +28,22 @@ final class PackQueue {
   record Batch(List<Pack> packs, long lsid, long endLsid, long endNumber) {}
 
   private final ArrayDeque<Pack> closed = new ArrayDeque<>();
-  private List<Entry> open = new ArrayList<>();
+  private List<TailEntry> open = new ArrayList<>();
   private Instant openSince = Instant.EPOCH;
 
-  void begin(Instant now) {
-    close(now);
+  void openPack(Instant now) {
+    closePack(now);
     openSince = now;
   }
 
-  void add(Entry entry) {
+  void add(TailEntry entry) {
     open.add(entry);
   }
 
-  void close(Instant now) {
+  void closePack(Instant now) {
     if (open.isEmpty()) return;
-    Entry last = open.getLast();
-    closed.add(new Pack(last.pack(), last.endLsid(), open, openSince, now));
+    TailEntry last = open.getLast();
+    closed.add(new Pack(last.packLsid(), last.endLsid(), open, openSince, now));
     open = new ArrayList<>();
   }
 
@@ -55,7 +56,7 @@ final class PackQueue {
    *
    * @param blocksMax limit on their total size; the first pack alone may exceed it
    */
-  Optional<Batch> take(int blocksMax) {
+  Optional<Batch> takeBatch(int blocksMax) {
     if (closed.isEmpty()) return Optional.empty();
     List<Pack> packs = new ArrayList<>();
     packs.add(closed.poll());

@@ -1,8 +1,8 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * detected even if it happened while the process was down. After a reboot, a clock change is
  * detected only if the system time is earlier than the last recorded time.
  */
-final class SteadyClock extends OtherTime {
+final class SteadyClock extends ForwardingEnv {
   private static final Logger LOG = LoggerFactory.getLogger(SteadyClock.class);
 
   /** The two clocks are compared only if they were read within this time of each other. */
@@ -29,78 +29,80 @@ final class SteadyClock extends OtherTime {
   private final String volume;
 
   /** This clock's reading at the moment when the monotonic clock read 0. */
-  private volatile Instant zero;
+  private volatile Instant origin;
 
-  private volatile Duration set;
+  private volatile Duration adjustment;
 
-  private SteadyClock(String volume, Time time, Instant zero, Duration set) {
-    super(time);
+  private SteadyClock(String volume, Env env, Instant origin, Duration adjustment) {
+    super(env);
     this.volume = volume;
-    this.zero = zero;
-    this.set = set;
+    this.origin = origin;
+    this.adjustment = adjustment;
   }
 
   /**
-   * @param zero the value of {@link #zero}, if one was recorded since the host booted
+   * @param origin the value of {@link #origin}, if one was recorded since the host booted
    * @param newest the volume's newest cut
    */
-  static SteadyClock open(String volume, Time time, Optional<Instant> zero, Optional<Cut> newest) {
-    Duration set = newest.flatMap(Cut::clockSet).orElse(Duration.ZERO);
+  static SteadyClock open(String volume, Env env, Optional<Instant> origin, Optional<Cut> newest) {
+    Duration adjustment = newest.flatMap(Cut::clockSet).orElse(Duration.ZERO);
     Instant begin =
-        zero.orElseGet(
-            () -> afterRestart(time.now(), set, newest.map(Cut::steady)).minusNanos(time.nanos()));
-    SteadyClock clock = new SteadyClock(volume, time, begin, set);
-    clock.look();
+        origin.orElseGet(() ->
+            afterRestart(env.now(), adjustment, newest.map(Cut::toSteadyTime))
+                .minusNanos(env.nanoTime()));
+    SteadyClock clock = new SteadyClock(volume, env, begin, adjustment);
+    clock.detectAdjustment();
     return clock;
   }
 
   /** Uses the wall clock, unless it is behind the last recorded time. */
-  private static Instant afterRestart(Instant wall, Duration set, Optional<Instant> recorded) {
-    Instant least = recorded.orElse(wall.minus(set));
-    if (!wall.minus(set).isBefore(least)) return wall.minus(set);
+  private static Instant afterRestart(
+      Instant wall, Duration adjustment, Optional<Instant> recorded) {
+    Instant least = recorded.orElse(wall.minus(adjustment));
+    if (!wall.minus(adjustment).isBefore(least)) return wall.minus(adjustment);
     return wall.isBefore(least) ? least : wall;
   }
 
   /** Compares the two clocks. Call about once a second, from a single thread. */
-  void look() {
-    long nanos = time.nanos();
-    Instant wall = time.now();
-    if (time.nanos() - nanos > READING_MAX.toNanos()) return;
-    Duration ahead = Duration.between(zero.plusNanos(nanos), wall);
-    Duration step = ahead.minus(set);
+  void detectAdjustment() {
+    long nanos = delegate.nanoTime();
+    Instant wall = delegate.now();
+    if (delegate.nanoTime() - nanos > READING_MAX.toNanos()) return;
+    Duration ahead = Duration.between(origin.plusNanos(nanos), wall);
+    Duration step = ahead.minus(adjustment);
     if (step.abs().compareTo(Cut.CLOCK_SET_MIN) < 0) {
-      zero = zero.plus(step);
+      origin = origin.plus(step);
     } else if (ahead.abs().compareTo(Cut.CLOCK_SET_MIN) < 0) {
       LOG.warn("volume {}: the system clock was changed by {} and is correct again", volume, step);
-      zero = zero.plus(ahead);
-      set = Duration.ZERO;
+      origin = origin.plus(ahead);
+      adjustment = Duration.ZERO;
     } else {
       LOG.warn(
           "volume {}: the system clock was changed by {}. Until the correct time is known, 'restore"
               + " --at' may ask you to choose a point by its gid",
           volume,
           step);
-      set = ahead;
+      adjustment = ahead;
     }
   }
 
   /** Total adjustment of the wall clock relative to this clock; negative if it was set back. */
-  Duration set() {
-    return set;
+  Duration adjustment() {
+    return adjustment;
   }
 
   /** The value to persist across process restarts. Valid until the host reboots. */
-  Instant zero() {
-    return zero;
+  Instant origin() {
+    return origin;
   }
 
   @Override
   public Instant now() {
-    return zero.plusNanos(time.nanos());
+    return origin.plusNanos(delegate.nanoTime());
   }
 
   @Override
   public Thread forkPlatform(String name, Runnable body) {
-    return time.forkPlatform(name, body);
+    return delegate.forkPlatform(name, body);
   }
 }

@@ -27,7 +27,7 @@ import java.util.zip.CRC32C;
  *   64     8  applied: number of the first entry that is not yet durable in the log and applied to
  *             the data device; earlier entries may be overwritten
  *  128     8  durable: number of the first entry that is not yet durable in the log
- *  192     8  1: the log is in doubt, see {@link Doubt}
+ *  192     8  1: the log is in doubt, see {@link FlushMark}
  *  256     8  1: the data device is in doubt
  *  320     8  lsid up to which the super sector says that the data device has everything
  *
@@ -57,8 +57,8 @@ final class TailMemory {
   private static final int HEADER_CHECKED_BYTES = 48;
   private static final int APPLIED = 64;
   private static final int DURABLE = 128;
-  private static final int LOG_DOUBT = 192;
-  private static final int DATA_DOUBT = 256;
+  private static final int LOG_FLUSH_MARK = 192;
+  private static final int DATA_FLUSH_MARK = 256;
   private static final int WRITTEN = 320;
   private static final int ENTRY_BYTES = 64;
   private static final int ENTRY_CHECKED_BYTES = 48;
@@ -68,15 +68,15 @@ final class TailMemory {
    * even though the earlier one lost data. A restarted process cannot see the earlier error, so the
    * mark is set before each flush.
    */
-  enum Doubt {
+  enum FlushMark {
     /** All entries that might not be durable are rewritten and verified (rule L3). */
-    LOG(LOG_DOUBT),
+    LOG(LOG_FLUSH_MARK),
     /** The log is replayed from the stored position (rule L4). */
-    DATA(DATA_DOUBT);
+    DATA(DATA_FLUSH_MARK);
 
     private final int at;
 
-    Doubt(int at) {
+    FlushMark(int at) {
       this.at = at;
     }
   }
@@ -88,11 +88,12 @@ final class TailMemory {
    * @param next number of the next entry
    * @param endLsid the position where the log continues
    */
-  record Found(List<Entry> entries, long durable, long next, long endLsid, Set<Doubt> doubts) {}
+  record RecoveredState(
+      List<TailEntry> entries, long durable, long next, long endLsid, Set<FlushMark> flushMarks) {}
 
   private final SharedMemory memory;
   private final int blocks;
-  private final int dataAt;
+  private final int dataOffset;
   private final CRC32C crc = new CRC32C();
   private final ByteBuffer scratch =
       ByteBuffer.allocateDirect(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
@@ -100,7 +101,7 @@ final class TailMemory {
   private TailMemory(SharedMemory memory, int blocks) {
     this.memory = memory;
     this.blocks = blocks;
-    this.dataAt = HEADER_BYTES + roundUp(blocks * ENTRY_BYTES);
+    this.dataOffset = HEADER_BYTES + roundUp(blocks * ENTRY_BYTES);
   }
 
   private static int roundUp(int bytes) {
@@ -141,7 +142,7 @@ final class TailMemory {
   }
 
   /** Empties the tail and assigns it to this session of the log. Not atomic. */
-  void renew(SessionUuid log) {
+  void reset(SessionUuid log) {
     ByteBuffer header = memory.slice(0, HEADER_CHECKED_BYTES);
     putHeader(log, header.getLong(32), header.getLong(40));
   }
@@ -199,50 +200,50 @@ final class TailMemory {
 
   private long copyIn(long at, ByteBuffer part) {
     int position = position(at);
-    int length = Math.min(part.remaining(), dataAt + blocks * LogLayout.LOG_BLOCK - position);
+    int length = Math.min(part.remaining(), dataOffset + blocks * LogLayout.LOG_BLOCK - position);
     memory.put(position, part.slice(part.position(), length));
     if (length < part.remaining()) {
-      memory.put(dataAt, part.slice(part.position() + length, part.remaining() - length));
+      memory.put(dataOffset, part.slice(part.position() + length, part.remaining() - length));
     }
     return at + part.remaining();
   }
 
-  void commit(Entry entry, int dataChecksum) {
+  void commit(TailEntry entry, int dataChecksum) {
     scratch.clear().putLong(entry.number());
     scratch.putLong(entry.offset()).putLong(entry.lengthBytes());
-    scratch.putLong(entry.lsid()).putLong(entry.pack());
+    scratch.putLong(entry.lsid()).putLong(entry.packLsid());
     scratch.putInt(code(entry.kind())).putInt(dataChecksum);
     scratch.putInt(checksum(scratch.slice(0, ENTRY_CHECKED_BYTES))).flip().position(8);
-    int at = entryAt(entry.number());
+    int at = entryOffset(entry.number());
     memory.put(at + 8, scratch);
-    memory.set(at, entry.number() + 1);
+    memory.writeLong(at, entry.number() + 1);
   }
 
-  void durable(long number) {
-    memory.set(DURABLE, number);
+  void markDurable(long number) {
+    memory.writeLong(DURABLE, number);
   }
 
-  void applied(long number) {
-    memory.set(APPLIED, number);
+  void markApplied(long number) {
+    memory.writeLong(APPLIED, number);
   }
 
   /** Called when the super sector with this lsid is durable. */
   void written(long lsid) {
-    memory.set(WRITTEN, lsid);
+    memory.writeLong(WRITTEN, lsid);
   }
 
   long written() {
-    return memory.get(WRITTEN);
+    return memory.readLong(WRITTEN);
   }
 
   /** Called before a flush. */
-  void doubt(Doubt doubt) {
-    memory.set(doubt.at, 1);
+  void setFlushMark(FlushMark flushMark) {
+    memory.writeLong(flushMark.at, 1);
   }
 
   /** Clears the mark after a successful flush. The caller must rewrite any lost data first. */
-  void settle(Doubt doubt) {
-    memory.set(doubt.at, 0);
+  void clearFlushMark(FlushMark flushMark) {
+    memory.writeLong(flushMark.at, 0);
   }
 
   // ---- the blocks
@@ -256,16 +257,16 @@ final class TailMemory {
   }
 
   /** Delivers a record's data, starting at an offset. If the window wraps, there are two parts. */
-  void bytes(long lsid, long from, int lengthBytes, Parts into) {
+  void forEachSlice(long lsid, long from, int lengthBytes, SliceVisitor into) {
     int position = position(lsid * LogLayout.LOG_BLOCK + from);
-    int first = Math.min(lengthBytes, dataAt + blocks * LogLayout.LOG_BLOCK - position);
-    into.add(0, memory.slice(position, first));
-    if (first < lengthBytes) into.add(first, memory.slice(dataAt, lengthBytes - first));
+    int first = Math.min(lengthBytes, dataOffset + blocks * LogLayout.LOG_BLOCK - position);
+    into.visit(0, memory.slice(position, first));
+    if (first < lengthBytes) into.visit(first, memory.slice(dataOffset, lengthBytes - first));
   }
 
   /** Receives parts of the data, each with its offset from the start. */
-  interface Parts {
-    void add(int from, ByteBuffer part);
+  interface SliceVisitor {
+    void visit(int from, ByteBuffer part);
   }
 
   /** Number of blocks that are contiguous in memory, starting at this lsid. */
@@ -285,32 +286,32 @@ final class TailMemory {
    * @throws TailDamagedException if a committed entry is damaged, which means that acknowledged
    *     data is lost
    */
-  Found found() throws TailDamagedException {
-    long applied = memory.get(APPLIED);
-    List<Entry> entries = new ArrayList<>();
+  RecoveredState recover() throws TailDamagedException {
+    long applied = memory.readLong(APPLIED);
+    List<TailEntry> entries = new ArrayList<>();
     long number = applied;
-    while (number - applied < blocks && isCommitted(number)) entries.add(checked(number++));
+    while (number - applied < blocks && isCommitted(number)) entries.add(readChecked(number++));
     long end = memory.slice(32, 8).getLong(0);
-    if (number > 0) end = checked(number - 1).endLsid();
-    EnumSet<Doubt> doubts = EnumSet.noneOf(Doubt.class);
-    for (Doubt doubt : Doubt.values()) {
-      if (memory.get(doubt.at) != 0) doubts.add(doubt);
+    if (number > 0) end = readChecked(number - 1).endLsid();
+    EnumSet<FlushMark> flushMarks = EnumSet.noneOf(FlushMark.class);
+    for (FlushMark flushMark : FlushMark.values()) {
+      if (memory.readLong(flushMark.at) != 0) flushMarks.add(flushMark);
     }
-    return new Found(entries, memory.get(DURABLE), number, end, doubts);
+    return new RecoveredState(entries, memory.readLong(DURABLE), number, end, flushMarks);
   }
 
   private boolean isCommitted(long number) {
-    return memory.get(entryAt(number)) == number + 1;
+    return memory.readLong(entryOffset(number)) == number + 1;
   }
 
-  private Entry checked(long number) throws TailDamagedException {
+  private TailEntry readChecked(long number) throws TailDamagedException {
     ByteBuffer slot = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    slot.put(memory.slice(entryAt(number), ENTRY_BYTES)).flip().putLong(0, number);
+    slot.put(memory.slice(entryOffset(number), ENTRY_BYTES)).flip().putLong(0, number);
     if (!isCommitted(number)
         || slot.getInt(ENTRY_CHECKED_BYTES) != checksum(slot.slice(0, ENTRY_CHECKED_BYTES))) {
       throw new TailDamagedException(memory, "the checksum of entry %d is wrong".formatted(number));
     }
-    return new Entry(
+    return new TailEntry(
         number,
         kind(slot.getInt(40)),
         slot.getLong(8),
@@ -319,9 +320,9 @@ final class TailMemory {
         slot.getLong(32));
   }
 
-  void checkData(Entry entry) throws TailDamagedException {
-    if (entry.kind() != Entry.Kind.WRITE) return;
-    int stored = memory.slice(entryAt(entry.number()) + 44, 4).getInt(0);
+  void checkData(TailEntry entry) throws TailDamagedException {
+    if (entry.kind() != TailEntry.Kind.WRITE) return;
+    int stored = memory.slice(entryOffset(entry.number()) + 44, 4).getInt(0);
     if (checksumOf(entry.lsid(), (int) entry.lengthBytes()) != stored) {
       throw new TailDamagedException(
           memory, "the data of entry %d does not match its checksum".formatted(entry.number()));
@@ -331,16 +332,16 @@ final class TailMemory {
   // ---- positions and checksums
 
   private int position(long byteOfLog) {
-    return dataAt + (int) (byteOfLog % ((long) blocks * LogLayout.LOG_BLOCK));
+    return dataOffset + (int) (byteOfLog % ((long) blocks * LogLayout.LOG_BLOCK));
   }
 
-  private int entryAt(long number) {
+  private int entryOffset(long number) {
     return HEADER_BYTES + (int) (number % blocks) * ENTRY_BYTES;
   }
 
   private int checksumOf(long lsid, int lengthBytes) {
     crc.reset();
-    bytes(lsid, 0, lengthBytes, (from, part) -> crc.update(part));
+    forEachSlice(lsid, 0, lengthBytes, (from, part) -> crc.update(part));
     return (int) crc.getValue();
   }
 
@@ -350,7 +351,7 @@ final class TailMemory {
     return (int) crc.getValue();
   }
 
-  private static int code(Entry.Kind kind) {
+  private static int code(TailEntry.Kind kind) {
     return switch (kind) {
       case WRITE -> 1;
       case DISCARD -> 2;
@@ -358,11 +359,11 @@ final class TailMemory {
     };
   }
 
-  private Entry.Kind kind(int code) throws TailDamagedException {
+  private TailEntry.Kind kind(int code) throws TailDamagedException {
     return switch (code) {
-      case 1 -> Entry.Kind.WRITE;
-      case 2 -> Entry.Kind.DISCARD;
-      case 3 -> Entry.Kind.PADDING;
+      case 1 -> TailEntry.Kind.WRITE;
+      case 2 -> TailEntry.Kind.DISCARD;
+      case 3 -> TailEntry.Kind.PADDING;
       default -> throw new TailDamagedException(memory, "unknown entry kind " + code);
     };
   }

@@ -32,7 +32,7 @@ class CheckpointerTest extends CutsGround {
     write(PART);
     assertThat(client.flush()).isZero();
 
-    volume.release(sent.lsid());
+    volume.releaseLog(sent.lsid());
 
     while (volume.position().oldest() < sent.lsid()) Thread.onSpinWait();
     assertThat(volume.position().written()).isEqualTo(sent.lsid());

@@ -24,7 +24,7 @@ class ClientWriteTest {
   void theRecordsOfLongZeroWritesCoverTheWholeLength() {
     ClientWrite write = zeroes((5 << 20) + 512);
     long total = 0;
-    while (write.lengthLeft() > 0) {
+    while (write.remainingBytes() > 0) {
       int next = (int) write.nextLength(700 * 1024);
       long given = write.nextData(next).stream().mapToLong(ByteBuffer::remaining).sum();
       assertThat(given).isEqualTo(next);

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
-import io.backstay.storage.log.Cuts.Wanted;
+import io.backstay.storage.log.CutStore.CutSpec;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -31,20 +31,20 @@ class CutsFileTest {
   }
 
   /** Session 3 with cuts of gid 10 to 14 at lsids 100 to 140. */
-  private Cuts some() throws IOException {
-    Cuts.create(directory(), new SessionUuid(1, 2), 0);
-    Cuts cuts = Cuts.open(directory(), new Random(1));
-    cuts.begin(new Session(3, new SessionUuid(3, 4), Optional.of(10L), 100), NOON);
+  private CutStore some() throws IOException {
+    CutStore.create(directory(), new SessionUuid(1, 2), 0);
+    CutStore cuts = CutStore.open(directory(), new Random(1));
+    cuts.beginSession(new LogSession(3, new SessionUuid(3, 4), Optional.of(10L), 100), NOON);
     for (int i = 1; i < 5; i++) cuts.record(List.of(wanted(100 + 10 * i, NOON.plusSeconds(i))));
     return cuts;
   }
 
-  private static Wanted wanted(long lsid, Instant time) {
-    return new Wanted(
+  private static CutSpec wanted(long lsid, Instant time) {
+    return new CutSpec(
         lsid, time, Optional.empty(), false, Optional.empty(), Optional.empty(), 4096);
   }
 
-  private List<Long> gids(Cuts cuts) {
+  private List<Long> gids(CutStore cuts) {
     return cuts.history().cuts().stream().map(Cut::gid).toList();
   }
 
@@ -52,8 +52,8 @@ class CutsFileTest {
   void recordedCutsSurviveAPowerLoss() throws IOException {
     LogHistory before = some().history();
     disk.powerLoss(new Random(1));
-    assertThat(Cuts.open(directory(), new Random(1)).history()).isEqualTo(before);
-    assertThat(gids(Cuts.open(directory(), new Random(1))))
+    assertThat(CutStore.open(directory(), new Random(1)).history()).isEqualTo(before);
+    assertThat(gids(CutStore.open(directory(), new Random(1))))
         .containsExactly(10L, 11L, 12L, 13L, 14L);
   }
 
@@ -62,7 +62,7 @@ class CutsFileTest {
    */
   @Test
   void gidsIncreaseByOneAndTimesNeverDecrease() throws IOException {
-    Cuts cuts = some();
+    CutStore cuts = some();
     List<Cut> made =
         cuts.record(List.of(wanted(140, NOON.minusSeconds(100)), wanted(150, NOON.plusSeconds(9))));
     assertThat(made).extracting(Cut::gid).containsExactly(15L, 16L);
@@ -78,11 +78,11 @@ class CutsFileTest {
     some();
     byte[] whole = directory().read(CutsFile.NAME);
     for (int length = whole.length - 1; length > whole.length - 60; length--) {
-      directory().publish(CutsFile.NAME, Arrays.copyOf(whole, length));
-      Cuts cuts = Cuts.open(directory(), new Random(1));
+      directory().writeAtomically(CutsFile.NAME, Arrays.copyOf(whole, length));
+      CutStore cuts = CutStore.open(directory(), new Random(1));
       assertThat(gids(cuts)).containsExactly(10L, 11L, 12L, 13L);
       cuts.record(List.of(wanted(145, NOON)));
-      assertThat(gids(Cuts.open(directory(), new Random(1))))
+      assertThat(gids(CutStore.open(directory(), new Random(1))))
           .containsExactly(10L, 11L, 12L, 13L, 14L);
     }
   }
@@ -94,26 +94,26 @@ class CutsFileTest {
   void cutsMadeTogetherSurviveAPowerLossAtomically() throws IOException {
     Optional<String> label = Optional.of("l".repeat(Cut.LABEL_CHARACTERS_MAX));
     for (int seed = 0; seed < 200; seed++) {
-      Cuts cuts = some();
-      List<Wanted> many = new ArrayList<>();
-      for (int i = 0; i < CutsEntry.CUTS_MAX; i++)
-        many.add(new Wanted(150 + i, NOON, Optional.empty(), true, label, Optional.empty(), 4096));
+      CutStore cuts = some();
+      List<CutSpec> many = new ArrayList<>();
+      for (int i = 0; i < CutsFileEntry.CUTS_MAX; i++)
+        many.add(new CutSpec(150 + i, NOON, Optional.empty(), true, label, Optional.empty(), 4096));
       disk.failNextFlush("/server/vol0/cuts");
       assertThatThrownBy(() -> cuts.record(many)).isInstanceOf(IOException.class);
       disk.powerLoss(new Random(seed));
-      assertThat(Cuts.open(directory(), new Random(1)).count()).isIn(5, 5 + many.size());
+      assertThat(CutStore.open(directory(), new Random(1)).count()).isIn(5, 5 + many.size());
       directory().delete(CutsFile.NAME);
     }
   }
 
   @Test
   void moreCutsThanFitInOneEntryAreAlsoRecordedTogether() throws IOException {
-    Cuts cuts = some();
-    List<Wanted> many = new ArrayList<>();
-    for (int i = 0; i < 3 * CutsEntry.CUTS_MAX; i++) many.add(wanted(150 + i, NOON));
+    CutStore cuts = some();
+    List<CutSpec> many = new ArrayList<>();
+    for (int i = 0; i < 3 * CutsFileEntry.CUTS_MAX; i++) many.add(wanted(150 + i, NOON));
     cuts.record(many);
     disk.powerLoss(new Random(1));
-    assertThat(Cuts.open(directory(), new Random(1)).history()).isEqualTo(cuts.history());
+    assertThat(CutStore.open(directory(), new Random(1)).history()).isEqualTo(cuts.history());
   }
 
   @Test
@@ -121,20 +121,22 @@ class CutsFileTest {
     some();
     byte[] whole = directory().read(CutsFile.NAME);
     whole[CutsFile.HEADER_BYTES + 40] ^= 1;
-    directory().publish(CutsFile.NAME, whole);
-    assertThatThrownBy(() -> Cuts.open(directory(), new Random(1)))
+    directory().writeAtomically(CutsFile.NAME, whole);
+    assertThatThrownBy(() -> CutStore.open(directory(), new Random(1)))
         .hasMessageContaining("the entry at byte 16 is invalid");
     whole[3] ^= 1;
-    directory().publish(CutsFile.NAME, whole);
-    assertThatThrownBy(() -> Cuts.open(directory(), new Random(1))).hasMessageContaining("header");
+    directory().writeAtomically(CutsFile.NAME, whole);
+    assertThatThrownBy(() -> CutStore.open(directory(), new Random(1)))
+        .hasMessageContaining("header");
     directory().delete(CutsFile.NAME);
-    assertThatThrownBy(() -> Cuts.open(directory(), new Random(1))).hasMessageContaining("missing");
+    assertThatThrownBy(() -> CutStore.open(directory(), new Random(1)))
+        .hasMessageContaining("missing");
   }
 
   /** Rule M1: an unsynced cut was never visible, so its gid can be reused for another position. */
   @Test
   void theFileIsRewrittenAfterAFailedSync() throws IOException {
-    Cuts cuts = some();
+    CutStore cuts = some();
     disk.failNextFlush("/server/vol0/cuts");
     assertThatThrownBy(() -> cuts.record(List.of(wanted(150, NOON))))
         .isInstanceOf(IOException.class);
@@ -142,7 +144,7 @@ class CutsFileTest {
     Cut again = cuts.record(List.of(wanted(160, NOON))).getFirst();
     assertThat(again.gid()).isEqualTo(15);
     disk.powerLoss(new Random(2));
-    assertThat(Cuts.open(directory(), new Random(1)).newest()).contains(again);
+    assertThat(CutStore.open(directory(), new Random(1)).newest()).contains(again);
   }
 
   /**
@@ -153,45 +155,46 @@ class CutsFileTest {
   void cutsThatWereReadAreMadeDurableBeforeTheyAreReported() throws IOException {
     some();
     byte[] whole = directory().read(CutsFile.NAME);
-    directory().publish(CutsFile.NAME, Arrays.copyOf(whole, whole.length - 20));
-    try (AppendFile file = directory().append(CutsFile.NAME)) {
+    directory().writeAtomically(CutsFile.NAME, Arrays.copyOf(whole, whole.length - 20));
+    try (AppendFile file = directory().openForAppend(CutsFile.NAME)) {
       file.append(ByteBuffer.wrap(whole, whole.length - 20, 20));
     }
     disk.processDeath();
-    Optional<Cut> newest = Cuts.open(directory(), new Random(1)).newest();
+    Optional<Cut> newest = CutStore.open(directory(), new Random(1)).newest();
     disk.powerLoss(new Random(3));
-    assertThat(Cuts.open(directory(), new Random(1)).newest()).isEqualTo(newest);
+    assertThat(CutStore.open(directory(), new Random(1)).newest()).isEqualTo(newest);
   }
 
   /** Rule M2. */
   @Test
   void noGidIsReusedEvenAfterALocalSession() throws IOException {
-    Cuts cuts = some();
-    cuts.begin(new Session(4, new SessionUuid(5, 6), Optional.empty(), 200), NOON);
-    Cuts again = Cuts.open(directory(), new Random(1));
+    CutStore cuts = some();
+    cuts.beginSession(new LogSession(4, new SessionUuid(5, 6), Optional.empty(), 200), NOON);
+    CutStore again = CutStore.open(directory(), new Random(1));
     assertThat(again.history().cuts()).isEmpty();
-    assertThat(again.isProtecting()).isFalse();
+    assertThat(again.isRetainingLog()).isFalse();
     assertThat(again.lastGid()).contains(14L);
-    Session next = new Session(5, new SessionUuid(7, 8), Optional.of(14L), 300);
-    assertThatThrownBy(() -> again.begin(next, NOON)).isInstanceOf(IllegalArgumentException.class);
+    LogSession next = new LogSession(5, new SessionUuid(7, 8), Optional.of(14L), 300);
+    assertThatThrownBy(() -> again.beginSession(next, NOON))
+        .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
   void obsoleteCutsAreLeftOutOfTheNextFile() throws IOException {
-    Cuts cuts = some();
-    cuts.forgetBelow(130);
+    CutStore cuts = some();
+    cuts.removeBelow(130);
     long before = directory().read(CutsFile.NAME).length;
     for (int i = 0; i < 12_000; i++) {
       cuts.record(List.of(wanted(200 + i, NOON)));
-      if (i % 100 == 0) cuts.forgetBelow(200 + i);
+      if (i % 100 == 0) cuts.removeBelow(200 + i);
     }
     assertThat(directory().read(CutsFile.NAME).length - before).isLessThan(2 << 20);
-    assertThat(Cuts.open(directory(), new Random(1)).newest()).isEqualTo(cuts.newest());
+    assertThat(CutStore.open(directory(), new Random(1)).newest()).isEqualTo(cuts.newest());
   }
 
   @Test
   void theFileFormatNeverChanges() throws IOException {
-    Cuts.create(directory(), new SessionUuid(1, 2), 7);
+    CutStore.create(directory(), new SessionUuid(1, 2), 7);
     assertThat(HexFormat.of().formatHex(directory().read(CutsFile.NAME)))
         .isEqualTo(
             "424b53544355545301000000a611d367424b43555f00000099f49259bf6773657373696f6ebf666e756d6265"

@@ -3,10 +3,10 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
-import io.backstay.model.OnLogFull;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogFullPolicy;
 import io.backstay.nbd.WaitingClient;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MortalTime;
@@ -32,7 +32,7 @@ abstract class CutsGround {
   int tailBytes = TAIL_BYTES;
   Duration cutInterval = Duration.ofHours(1);
   Duration checkpointInterval = Duration.ofMillis(20);
-  OnLogFull onFull = OnLogFull.OVERFLOW;
+  LogFullPolicy onFull = LogFullPolicy.OVERFLOW;
   LoggedVolume volume;
   WaitingClient client;
 
@@ -45,17 +45,17 @@ abstract class CutsGround {
   void make(long ringBytes) throws IOException {
     disk.addBlockDevice("/dev/log", ringBytes + 3 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
-    LoggedVolume.format(parts(), BYTES);
+    LoggedVolume.format(context(), BYTES);
     open();
   }
 
-  VolumeParts parts() {
+  LogContext context() {
     return PartsOnDisk.of(
         disk, time, new LogSettings(tailBytes, checkpointInterval, cutInterval, onFull));
   }
 
   void open() throws IOException {
-    volume = LoggedVolume.open(parts(), false);
+    volume = LoggedVolume.open(context(), false);
     client = new WaitingClient(volume);
   }
 
@@ -82,10 +82,10 @@ abstract class CutsGround {
     return volume.history().cuts();
   }
 
-  static RefusalCode refusal(org.assertj.core.api.ThrowableAssert.ThrowingCallable call) {
-    RefusedException[] found = new RefusedException[1];
+  static ErrorCode refusal(org.assertj.core.api.ThrowableAssert.ThrowingCallable call) {
+    BackstayException[] found = new BackstayException[1];
     assertThatThrownBy(call)
-        .isInstanceOfSatisfying(RefusedException.class, refused -> found[0] = refused);
-    return found[0].refusal().code();
+        .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
+    return found[0].error().code();
   }
 }

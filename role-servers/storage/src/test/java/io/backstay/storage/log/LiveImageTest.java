@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.nbd.WaitingClient;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,10 +35,10 @@ class LiveImageTest {
   void begin() throws IOException {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 10 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
-    VolumeParts parts =
-        PartsOnDisk.of(disk, Time.system(), new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
-    LoggedVolume.format(parts, BYTES);
-    volume = LoggedVolume.open(parts, false);
+    LogContext context =
+        PartsOnDisk.of(disk, Env.system(), new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
+    LoggedVolume.format(context, BYTES);
+    volume = LoggedVolume.open(context, false);
     client = new WaitingClient(volume);
     assertThat(client.write(0, new byte[4096], true)).isZero();
     disk.beforeEachOperation(operation -> {
@@ -66,7 +66,7 @@ class LiveImageTest {
 
   private boolean readAndTellWhetherTheLogWasFlushed(long offset) {
     try (BlockDevice image = volume.liveImage()) {
-      image.read(offset, BufferPool.aligned(64 << 10));
+      image.read(offset, BufferPool.allocateAligned(64 << 10));
       return flushed.get();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

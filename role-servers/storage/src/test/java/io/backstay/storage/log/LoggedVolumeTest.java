@@ -36,16 +36,16 @@ class LoggedVolumeTest {
   void begin() throws IOException {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 3 * 4096 + 7 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
-    LoggedVolume.format(parts(), BYTES);
+    LoggedVolume.format(context(), BYTES);
     open();
   }
 
-  private VolumeParts parts() {
+  private LogContext context() {
     return PartsOnDisk.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
   }
 
   private void open() throws IOException {
-    volume = LoggedVolume.open(parts(), false);
+    volume = LoggedVolume.open(context(), false);
     client = new WaitingClient(volume);
   }
 
@@ -150,10 +150,10 @@ class LoggedVolumeTest {
     write(0, 4096);
     assertThat(client.flush()).isZero();
     disk.processDeath();
-    String tail = Opening.states(parts()).load().orElseThrow().tail();
+    String tail = LogOpener.stateFile(context()).load().orElseThrow().tail();
     disk.sharedMemories().delete(tail);
     assertThatThrownBy(this::open).isInstanceOf(TailMissingException.class);
-    volume = LoggedVolume.open(parts(), true);
+    volume = LoggedVolume.open(context(), true);
     client = new WaitingClient(volume);
     assertContent();
   }

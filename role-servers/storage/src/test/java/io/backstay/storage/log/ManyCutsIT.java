@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Cut;
-import io.backstay.model.Session;
+import io.backstay.model.LogSession;
 import io.backstay.seam.Directory;
-import io.backstay.storage.log.Cuts.Wanted;
+import io.backstay.storage.log.CutStore.CutSpec;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wlog.SessionUuid;
@@ -26,18 +26,18 @@ class ManyCutsIT {
   private final MemoryDisk disk = new MemoryDisk();
   private final Random random = new Random(1);
   private final List<Cut> model = new ArrayList<>();
-  private Cuts cuts;
+  private CutStore cuts;
 
   @BeforeEach
   void begin() throws IOException {
-    Cuts.create(directory(), new SessionUuid(1, 2), 0);
+    CutStore.create(directory(), new SessionUuid(1, 2), 0);
     open();
-    cuts.begin(session(1, 10), Instant.EPOCH);
+    cuts.beginSession(session(1, 10), Instant.EPOCH);
     model.add(cuts.newest().orElseThrow());
   }
 
-  private static Session session(int number, long gid) {
-    return new Session(number, new SessionUuid(3, number), Optional.of(gid), 0);
+  private static LogSession session(int number, long gid) {
+    return new LogSession(number, new SessionUuid(3, number), Optional.of(gid), 0);
   }
 
   private Directory directory() {
@@ -45,18 +45,18 @@ class ManyCutsIT {
   }
 
   private void open() throws IOException {
-    cuts = Cuts.open(directory(), random);
+    cuts = CutStore.open(directory(), random);
   }
 
   /** Some of the cuts have the same lsid. */
   private void record(int count) throws IOException {
     for (int left = count; left > 0; ) {
-      List<Wanted> some = new ArrayList<>();
+      List<CutSpec> some = new ArrayList<>();
       long lsid = model.getLast().lsid();
-      for (int i = Math.min(left, 1 + random.nextInt(CutsEntry.CUTS_MAX)); i > 0; i--, left--) {
+      for (int i = Math.min(left, 1 + random.nextInt(CutsFileEntry.CUTS_MAX)); i > 0; i--, left--) {
         lsid += random.nextInt(3);
         some.add(
-            new Wanted(
+            new CutSpec(
                 lsid,
                 Instant.EPOCH,
                 Optional.empty(),
@@ -70,17 +70,17 @@ class ManyCutsIT {
   }
 
   private void forgetBelow(long lsid) throws IOException {
-    cuts.forgetBelow(lsid);
+    cuts.removeBelow(lsid);
     model.removeIf(cut -> cut.lsid() < lsid);
   }
 
   private void assertAllInOrder() throws IOException {
     List<Cut> found = new ArrayList<>();
-    for (Optional<Cut> cut = cuts.oldest(); cut.isPresent(); cut = cuts.after(cut.get()))
+    for (Optional<Cut> cut = cuts.oldest(); cut.isPresent(); cut = cuts.nextAfter(cut.get()))
       found.add(cut.get());
     assertThat(found).isEqualTo(model);
     assertThat(cuts.count()).isEqualTo(model.size());
-    assertThat(cuts.history().cuts()).hasSizeLessThanOrEqualTo(KeptCuts.RECENT_MAX);
+    assertThat(cuts.history().cuts()).hasSizeLessThanOrEqualTo(RetainedCuts.RECENT_MAX);
   }
 
   @Test
@@ -104,7 +104,8 @@ class ManyCutsIT {
         for (String path : List.of(FILE, random.nextBoolean() ? "/vol0" : FILE + ".tmp")) {
           record(path.equals(FILE) ? 2 : 0);
           disk.failNextFlush(path);
-          assertThatThrownBy(() -> record(2 * CutsEntry.CUTS_MAX)).isInstanceOf(IOException.class);
+          assertThatThrownBy(() -> record(2 * CutsFileEntry.CUTS_MAX))
+              .isInstanceOf(IOException.class);
           assertAllInOrder();
         }
         record(1);
@@ -113,7 +114,7 @@ class ManyCutsIT {
         disk.powerLoss(random);
         open();
         // The released position is recorded in the log, not in the cuts file.
-        cuts.forgetBelow(model.getFirst().lsid());
+        cuts.removeBelow(model.getFirst().lsid());
       }
       assertAllInOrder();
     }
@@ -124,9 +125,9 @@ class ManyCutsIT {
   void aDifferentCutWithAnOldGidIsDetected() throws IOException {
     record(1000);
     Cut own = model.get(100);
-    assertThat(cuts.lacks(own)).isFalse();
+    assertThat(cuts.isMissing(own)).isFalse();
     assertThat(
-            cuts.lacks(
+            cuts.isMissing(
                 Brief.cut(
                     1,
                     own.lsid(),
@@ -146,7 +147,7 @@ class ManyCutsIT {
     disk.rot(FILE, 20_000, 1);
     assertThatThrownBy(this::assertAllInOrder).isInstanceOf(DamagedCutsException.class);
     cuts.overflow(0, Instant.EPOCH);
-    cuts.begin(session(2, 5000), Instant.EPOCH);
+    cuts.beginSession(session(2, 5000), Instant.EPOCH);
     open();
     assertThat(cuts.history().cuts()).extracting(Cut::gid).containsExactly(5000L);
   }

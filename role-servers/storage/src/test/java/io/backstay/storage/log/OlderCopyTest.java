@@ -18,15 +18,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 class OlderCopyTest extends CutsGround {
   private static final long RING_BYTES = 16 << 20;
 
-  private VolumeParts rollBack(MemoryDisk older) {
-    VolumeParts now = parts();
-    return new VolumeParts(
+  private LogContext rollBack(MemoryDisk older) {
+    LogContext now = context();
+    return new LogContext(
         now.volume(),
         1,
         older.directory("/server/vol0"),
         older.devices(),
         now.memories(),
-        now.time(),
+        now.env(),
         now.dataPath(),
         now.logPath(),
         now.settings());
@@ -46,9 +46,10 @@ class OlderCopyTest extends CutsGround {
     assertThat(client.flush()).isZero();
     disk.processDeath();
 
-    VolumeParts parts = rollBack(older);
-    assertThatThrownBy(() -> LoggedVolume.open(parts, false)).isInstanceOf(LogOlderException.class);
-    assertServes(LoggedVolume.open(parts, true), then);
+    LogContext context = rollBack(older);
+    assertThatThrownBy(() -> LoggedVolume.open(context, false))
+        .isInstanceOf(StaleLogException.class);
+    assertServes(LoggedVolume.open(context, true), then);
   }
 
   private void assertServes(LoggedVolume opened, byte[] content) throws IOException {

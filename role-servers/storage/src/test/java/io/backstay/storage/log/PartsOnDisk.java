@@ -1,24 +1,24 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
 
 /** The parts of a test volume: devices {@code /dev/data} and {@code /dev/log} of a twin. */
 public final class PartsOnDisk {
   private PartsOnDisk() {}
 
-  public static VolumeParts of(MemoryDisk disk, Time time, LogSettings settings) {
-    return of(disk, time, settings, "/dev/data");
+  public static LogContext of(MemoryDisk disk, Env env, LogSettings settings) {
+    return of(disk, env, settings, "/dev/data");
   }
 
-  static VolumeParts of(MemoryDisk disk, Time time, LogSettings settings, String data) {
-    return new VolumeParts(
+  static LogContext of(MemoryDisk disk, Env env, LogSettings settings, String data) {
+    return new LogContext(
         "vol0",
         1,
         disk.directory("/server/vol0"),
         disk.devices(),
         disk.sharedMemories(),
-        time,
+        env,
         data,
         "/dev/log",
         settings);

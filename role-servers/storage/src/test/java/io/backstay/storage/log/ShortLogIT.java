@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Cut;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Session;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.LogSession;
 import io.backstay.nbd.WaitingClient;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
@@ -28,16 +28,16 @@ class ShortLogIT extends CutsGround {
   void loseALogThatWasFollowed() throws Exception {
     checkpointInterval = Duration.ofHours(1);
     make(RING_BYTES);
-    Session session = volume.openSession(1, UUID, 5);
+    LogSession session = volume.openSession(1, UUID, 5);
     for (int i = 0; i < 20; i++) write(4096);
     snapshot = volume.snapshot(Optional.of("kept"), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
-    disk.rot("/dev/log", layout.physicalBytes(session.firstLsid()), 5);
+    disk.rot("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
   }
 
   private void accept() throws IOException {
-    volume = LoggedVolume.open(parts(), true);
+    volume = LoggedVolume.open(context(), true);
     client = new WaitingClient(volume);
   }
 
@@ -52,15 +52,15 @@ class ShortLogIT extends CutsGround {
   @Test
   void acceptingTheLossStartsALocalSessionAfterAllEarlierOnes() throws Exception {
     accept();
-    Session local = volume.history().session();
+    LogSession local = volume.history().session();
     assertThat(local.isLocal()).isTrue();
     assertThat(local.number()).isEqualTo(2);
     assertThat(local.firstLsid()).isEqualTo(snapshot.lsid());
     assertThat(refusal(() -> volume.snapshot(Optional.empty(), Optional.empty())))
-        .isEqualTo(RefusalCode.NOT_PROTECTED);
+        .isEqualTo(ErrorCode.NOT_PROTECTED);
     SessionUuid next = new SessionUuid(3, 3);
     assertThat(refusal(() -> volume.openSession(3, next, snapshot.gid())))
-        .isEqualTo(RefusalCode.VERSION_CONFLICT);
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
     volume.openSession(3, next, snapshot.gid() + 1);
     assertIsServedOn();
   }
@@ -114,14 +114,14 @@ class ShortLogIT extends CutsGround {
 
   private void loseItAgain() throws Exception {
     open();
-    Session before = volume.history().session();
-    Session session =
+    LogSession before = volume.history().session();
+    LogSession session =
         volume.openSession(
             before.number() + 1, new SessionUuid(before.number(), 1), snapshot.gid() + 1);
     write(4096);
     snapshot = volume.snapshot(Optional.empty(), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
-    disk.rot("/dev/log", layout.physicalBytes(session.firstLsid()), 5);
+    disk.rot("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
   }
 }

@@ -3,8 +3,8 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MortalTime;
 import io.backstay.wlog.SessionUuid;
@@ -25,18 +25,18 @@ class SteadyClockTest {
   private static final LogSettings SETTINGS = new LogSettings(1 << 20, Duration.ofSeconds(10));
 
   /** The clocks of a host. Only the test changes them. */
-  private static class Clocks extends OtherTime {
+  private static class Clocks extends ForwardingEnv {
     private volatile Instant wall = NOON;
-    private final AtomicLong nanos = new AtomicLong(5_000_000_000L);
+    private final AtomicLong nanoTime = new AtomicLong(5_000_000_000L);
 
     Clocks() {
-      super(Time.system());
+      super(Env.system());
     }
 
     /** Atomic, or a background thread could see the wall clock jump ahead of the other one. */
     synchronized void pass(Duration time) {
       wall = wall.plus(time);
-      nanos.addAndGet(time.toNanos());
+      nanoTime.addAndGet(time.toNanos());
     }
 
     void set(Duration far) {
@@ -44,9 +44,9 @@ class SteadyClockTest {
     }
 
     /** The monotonic clock restarts, and the wall clock continues. */
-    void restart(Duration away) {
-      wall = wall.plus(away);
-      nanos.set(1_000_000_000L);
+    void restart(Duration unreachable) {
+      wall = wall.plus(unreachable);
+      nanoTime.set(1_000_000_000L);
     }
 
     @Override
@@ -55,8 +55,8 @@ class SteadyClockTest {
     }
 
     @Override
-    public synchronized long nanos() {
-      return nanos.get();
+    public synchronized long nanoTime() {
+      return nanoTime.get();
     }
   }
 
@@ -86,49 +86,49 @@ class SteadyClockTest {
     SteadyClock clock = open(Optional.empty(), Optional.empty());
     clocks.set(HOUR);
     clocks.pass(Duration.ofSeconds(10));
-    clock.look();
+    clock.detectAdjustment();
     assertThat(clock.now()).isEqualTo(NOON.plusSeconds(10));
-    assertThat(clock.set()).isEqualTo(HOUR);
+    assertThat(clock.adjustment()).isEqualTo(HOUR);
     clocks.set(HOUR.negated());
-    clock.look();
+    clock.detectAdjustment();
     assertThat(clock.now()).isEqualTo(NOON.plusSeconds(10));
-    assertThat(clock.set()).isZero();
+    assertThat(clock.adjustment()).isZero();
   }
 
   @Test
   void aSmallCorrectionIsFollowed() {
     SteadyClock clock = open(Optional.empty(), Optional.empty());
     clocks.set(Duration.ofMillis(300));
-    clock.look();
+    clock.detectAdjustment();
     assertThat(clock.now()).isEqualTo(NOON.plusMillis(300));
-    assertThat(clock.set()).isZero();
+    assertThat(clock.adjustment()).isZero();
   }
 
   @Test
   void theNextProcessDetectsClockChangesMadeInBetween() {
-    Instant zero = open(Optional.empty(), Optional.empty()).zero();
+    Instant zero = open(Optional.empty(), Optional.empty()).origin();
     clocks.set(HOUR.negated());
     clocks.pass(Duration.ofMinutes(5));
     SteadyClock next = open(Optional.of(zero), Optional.of(cut(NOON, Duration.ZERO)));
     assertThat(next.now()).isEqualTo(NOON.plusSeconds(300));
-    assertThat(next.set()).isEqualTo(HOUR.negated());
+    assertThat(next.adjustment()).isEqualTo(HOUR.negated());
   }
 
   @Test
   void theClockIsTrustedAfterARebootUnlessItIsBehindTheRecord() {
     Optional<Cut> newest = Optional.of(cut(NOON, Duration.ZERO));
     clocks.restart(HOUR);
-    assertThat(open(Optional.empty(), newest).set()).isZero();
+    assertThat(open(Optional.empty(), newest).adjustment()).isZero();
     clocks.set(HOUR.multipliedBy(-3));
     SteadyClock behind = open(Optional.empty(), newest);
     assertThat(behind.now()).isEqualTo(NOON);
-    assertThat(behind.set()).isEqualTo(HOUR.multipliedBy(-2));
+    assertThat(behind.adjustment()).isEqualTo(HOUR.multipliedBy(-2));
     // The clock was wrong and has been corrected.
     clocks.set(HOUR.multipliedBy(3));
     assertThat(open(Optional.empty(), Optional.of(cut(NOON.plus(HOUR), HOUR))).now())
         .isEqualTo(NOON);
     Optional<Cut> ahead = Optional.of(cut(NOON.plus(HOUR.multipliedBy(9)), HOUR.multipliedBy(9)));
-    assertThat(open(Optional.empty(), ahead).set()).isZero();
+    assertThat(open(Optional.empty(), ahead).adjustment()).isZero();
   }
 
   /**
@@ -141,9 +141,9 @@ class SteadyClockTest {
     disk.addBlockDevice("/dev/log", 64 << 20);
     disk.addBlockDevice("/dev/data", 1 << 20);
     MortalTime time = new MortalTime(clocks);
-    VolumeParts parts = PartsOnDisk.of(disk, time, SETTINGS);
-    LoggedVolume.format(parts, 1 << 20);
-    LoggedVolume volume = LoggedVolume.open(parts, false);
+    LogContext context = PartsOnDisk.of(disk, time, SETTINGS);
+    LoggedVolume.format(context, 1 << 20);
+    LoggedVolume volume = LoggedVolume.open(context, false);
     volume.openSession(1, new SessionUuid(1, 2), 0);
     clocks.pass(Duration.ofSeconds(10));
     Cut right = volume.cut();
@@ -163,7 +163,7 @@ class SteadyClockTest {
             Optional.empty(), Optional.of(HOUR.negated()), Optional.of(HOUR.negated()));
     assertThat(behind.time()).isEqualTo(NOON.plusSeconds(20).minus(HOUR));
     assertThat(List.of(right, behind, later))
-        .extracting(Cut::steady)
+        .extracting(Cut::toSteadyTime)
         .containsExactly(NOON.plusSeconds(10), NOON.plusSeconds(20), NOON.plusSeconds(30));
     disk.powerLoss(new Random(1));
   }

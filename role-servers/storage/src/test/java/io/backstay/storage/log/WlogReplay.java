@@ -13,14 +13,14 @@ import java.util.Optional;
 final class WlogReplay {
   private WlogReplay() {}
 
-  static void apply(LogExtract extract, long from, long to, byte[] image) throws IOException {
+  static void apply(LogRangeReader extract, long from, long to, byte[] image) throws IOException {
     if (from == to) return;
     ByteArrayOutputStream wlog = new ByteArrayOutputStream();
-    extract.wlog(from, to, Channels.newChannel(wlog));
+    extract.writeWlog(from, to, Channels.newChannel(wlog));
     WlogReader reader =
         new WlogReader(Channels.newChannel(new ByteArrayInputStream(wlog.toByteArray())));
     for (Optional<WlogItem> next = reader.next(); next.isPresent(); next = reader.next()) {
-      if (!(next.get() instanceof WlogItem.Io io)) continue;
+      if (!(next.get() instanceof WlogItem.IoRecord io)) continue;
       int offset = (int) io.record().offsetSectors() * 512;
       int length = (int) io.record().sizeSectors() * 512;
       switch (io.record().kind()) {

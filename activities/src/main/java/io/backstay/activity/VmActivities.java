@@ -1,0 +1,26 @@
+package io.backstay.activity;
+
+import io.backstay.model.SignedContent;
+import io.backstay.model.VmRestorePreview;
+import io.backstay.model.VmRestoreRequest;
+import io.backstay.wire.Reply;
+import io.temporal.activity.ActivityInterface;
+import io.temporal.activity.ActivityMethod;
+
+/** The steps of a VM's restore or rehearsal at its storage server: see {@link VmCommand}. */
+@ActivityInterface
+public interface VmActivities {
+  /**
+   * Fetches the run's grant from the catalog, so that it never enters the workflow history.
+   *
+   * @param run original run id
+   */
+  @ActivityMethod(name = "PrepareVmRestore")
+  VmRestorePreview prepareVm(String run, VmRestoreRequest order, SignedContent access);
+
+  @ActivityMethod(name = "LaunchVm")
+  Reply.VmRestoreProgress launchVm(String run, String storage);
+
+  @ActivityMethod(name = "AbortVmRestore")
+  Reply.Done abandonVm(String run, String storage);
+}

@@ -1,0 +1,31 @@
+package io.backstay.activity;
+
+import io.backstay.model.SignedContent;
+import io.backstay.model.VmRestorePreview;
+import io.backstay.model.VmRestoreRequest;
+import io.backstay.wire.Reply;
+import io.backstay.wire.VmCommand;
+import java.util.Optional;
+
+/** Implements {@link VmActivities} with one command each. */
+public record VmActivitiesImpl(ActivityRpcClient calls) implements VmActivities {
+  @Override
+  public VmRestorePreview prepareVm(String run, VmRestoreRequest order, SignedContent access) {
+    Optional<SignedContent> grant =
+        order.purpose() == VmRestoreRequest.Purpose.REHEARSAL
+            ? Optional.empty()
+            : calls.findGrant(run);
+    var prepare = new VmCommand.PrepareVmRestore(run, order, access, grant);
+    return calls.call(order.storage(), prepare, Reply.VmRestorePlanned.class).preview();
+  }
+
+  @Override
+  public Reply.VmRestoreProgress launchVm(String run, String storage) {
+    return calls.call(storage, new VmCommand.LaunchVm(run), Reply.VmRestoreProgress.class);
+  }
+
+  @Override
+  public Reply.Done abandonVm(String run, String storage) {
+    return calls.call(storage, new VmCommand.AbortVmRestore(run), Reply.Done.class);
+  }
+}

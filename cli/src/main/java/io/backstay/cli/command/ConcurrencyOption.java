@@ -1,0 +1,29 @@
+package io.backstay.cli.command;
+
+import io.backstay.policy.RunQueue;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** The {@code --at-once} option, for commands that start runs on many volumes (rule G9). */
+public final class ConcurrencyOption {
+  @Option(
+      names = "--at-once",
+      paramLabel = "N",
+      description =
+          "Maximum number of volumes that each storage server processes at once. For runs"
+              + " that do not involve a storage server, the limit applies to each archive. The"
+              + " disks of a VM count as one volume. Waiting runs do not count. Default: "
+              + RunQueue.CONCURRENCY_DEFAULT
+              + ".")
+  private Integer limit;
+
+  /** Empty if the option was not given. */
+  public Optional<Integer> limit() {
+    if (limit != null && (limit < 1 || limit > ForEachVolumeWorkflow.Input.CONCURRENCY_MAX))
+      throw new IllegalArgumentException(
+          "--at-once must be between 1 and %d; got %d"
+              .formatted(ForEachVolumeWorkflow.Input.CONCURRENCY_MAX, limit));
+    return Optional.ofNullable(limit);
+  }
+}

@@ -1,0 +1,22 @@
+package io.backstay.cli.command;
+
+import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.model.ErrorInfo;
+import java.util.List;
+
+/** Code shared by the dry runs of all commands. */
+public final class DryRunFormatter {
+  private DryRunFormatter() {}
+
+  /** One line for each reason why the real command would be refused. */
+  public static List<String> formatObstacles(List<ErrorInfo> obstacles) {
+    return obstacles.stream()
+        .map(one ->
+            "! refused now: %s (%s)%s"
+                .formatted(
+                    UnitFormat.localizeTimes(one.message()),
+                    UnitFormat.localizeTimes(one.found()),
+                    one.next().isEmpty() ? "" : "; next: " + one.next()))
+        .toList();
+  }
+}

@@ -1,0 +1,43 @@
+package io.backstay.cli.host;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.host.group.GroupFile;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.ServerRecord;
+import java.io.IOException;
+import java.util.List;
+
+/** A host that joined the group, as seen by the first host. */
+record JoinedHost(String name, List<ServerRecord> servers) {
+  /**
+   * @param attempted "remove h2 from the group"
+   * @throws BackstayException if this is not the first host, or if the group has no such other host
+   */
+  static JoinedHost find(Shell shell, String name, String attempted)
+      throws BackstayException, IOException, InterruptedException {
+    GroupFile group = shell.group();
+    if (!group.isFirstHost())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "this command must be run on the first host")
+              .attempted(attempted)
+              .next(
+                  "to list the hosts from there: ssh %s backstay host list"
+                      .formatted(group.firstCatalogNode().addressHost())));
+    List<ServerRecord> servers =
+        shell.client().servers().list().stream()
+            .filter(server -> server.host().equals(name))
+            .toList();
+    if (servers.isEmpty() || name.equals(group.host()))
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.UNKNOWN_SERVER,
+                  name.equals(group.host())
+                      ? "%s is this host, and it runs the catalog".formatted(name)
+                      : "the group has no host '%s'".formatted(name))
+              .attempted(attempted)
+              .next("backstay host list"));
+    return new JoinedHost(name, servers);
+  }
+}

@@ -1,0 +1,260 @@
+package io.backstay.client.console;
+
+import io.backstay.authority.SignatureVerifier;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.CommandError;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.point.LocatedPoint;
+import io.backstay.client.point.PointClient;
+import io.backstay.model.AccessToken;
+import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Names;
+import io.backstay.model.Reservation;
+import io.backstay.model.RunAction;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.policy.ArchiveSelector;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.worker.RunKey;
+import io.backstay.worker.RunListEntry;
+import io.backstay.worker.TemporalRunClient;
+import io.backstay.workflow.backup.FullBackupWorkflow;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.core.HostPath;
+import io.backstay.workflow.core.PointSelector;
+import io.backstay.workflow.core.RunInput;
+import io.backstay.workflow.restore.RestoreDrillWorkflow;
+import io.backstay.workflow.restore.RestoreWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * Starts runs at a worker for the holder of a pass (rule W11). Nothing that the gateway says is
+ * trusted: the worker verifies the pass and makes the run's input itself.
+ *
+ * <p>All runs of one action and volume have the same workflow id, such as {@code
+ * console/vol0/backup}. Temporal knows when the latest of them started, so the limit holds across
+ * workers, gateways and restarts. Runs from schedules and the command line do not count.
+ *
+ * @param host the worker's host
+ * @param log receives an entry for each run that has started. Refusals are not logged, because
+ *     repeating them could push the real entries out of the log
+ */
+public record ConsoleRunStarter(
+    ClientConnection connection,
+    SignatureVerifier signatureVerifier,
+    String host,
+    Consumer<AuditEntry> log) {
+  public static final Duration START_INTERVAL_MIN = Duration.ofMinutes(10);
+
+  private static final DateTimeFormatter MOMENT =
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
+
+  StartedRun start(Command.StartRun request)
+      throws BackstayException, IOException, InterruptedException {
+    AccessToken token = signatureVerifier.verifyToken(request.token());
+    CatalogView view = connection.servers().catalog();
+    Instant now = connection.env().now();
+    token.requireAccess(AccessToken.Right.RUN, request.volume(), view.revocations(), now);
+    VolumeRecord record = VolumeLookup.find(connection.servers(), request.volume());
+    List<String> volumes =
+        request.action() == RunAction.BACKUP
+            ? backedUpWith(record, view)
+            : List.of(record.volume());
+    if (!volumes.stream().allMatch(token::coversVolume))
+      throw token.accessDenied(
+          "the pass does not cover the whole virtual machine",
+          "the disks of a virtual machine are always backed up together");
+
+    String id = "console/%s/%s".formatted(volumes.getFirst(), request.action().externalName());
+    TemporalRunClient runs = connection.runs();
+    Optional<RunListEntry> previous = runs.findLatestEntry(id);
+    if (previous.isPresent()) requireFinished(previous.get(), request, now);
+    RunInput<?> input = input(request, record, volumes, view);
+    RunKey run =
+        runs.startIfLatest(previous.map(RunListEntry::run), id, input, token.displayName())
+            .orElseThrow(() -> tooSoonError(request, id, now));
+
+    String summary = volumes.size() > 1 ? "backup of " + Names.summarize(volumes) : input.summary();
+    log.accept(
+        new AuditEntry(
+            now, token.displayName(), host, "console: " + summary, CommandError.EXIT_DETACHED));
+    return new StartedRun(
+        id,
+        run.runId(),
+        summary,
+        input instanceof RestoreWorkflow.Input restore
+            ? Optional.of(restore.to())
+            : Optional.empty());
+  }
+
+  /** The volume itself, or all volumes of its virtual machine, sorted. */
+  private static List<String> backedUpWith(VolumeRecord record, CatalogView view) {
+    Optional<String> vm = record.source().vmId();
+    if (vm.isEmpty()) return List.of(record.volume());
+    return view.volumes().values().stream()
+        .filter(other -> other.source().vmId().equals(vm))
+        .map(VolumeRecord::volume)
+        .sorted()
+        .toList();
+  }
+
+  private static void requireFinished(RunListEntry previous, Command.StartRun request, Instant now)
+      throws BackstayException {
+    String id = previous.run().workflowId();
+    if (now.isBefore(previous.started().plus(START_INTERVAL_MIN)))
+      throw tooSoonError(request, id, previous.started());
+    if (previous.ended().isEmpty()) throw alreadyRunningError(request, id);
+  }
+
+  private RunInput<?> input(
+      Command.StartRun request, VolumeRecord record, List<String> volumes, CatalogView view)
+      throws BackstayException, IOException, InterruptedException {
+    String volume = record.volume();
+    return switch (request.action()) {
+      case BACKUP -> {
+        for (Reservation held : view.reservations())
+          if (volumes.contains(held.volume())
+              && connection.runs().findOpen(held.workflowId()).isPresent())
+            throw alreadyRunningError(request, held.workflowId());
+        // Like a policy's backup: the disks are frozen together, and new disks are copied in full.
+        yield volumes.size() > 1
+            ? new ForEachVolumeWorkflow.Input(
+                String.join(",", volumes), HashBackupWorkflow.TYPE, Map.of())
+            : backupInput(record);
+      }
+      case SNAPSHOT -> snapshotInput(record);
+      case VERIFY -> {
+        LocatedPoint point = point(request);
+        yield new VerifyRestoreWorkflow.Input(
+            volume, point.gid(), record.nullIfPrimary(point.archive()));
+      }
+      case REHEARSAL ->
+          new RestoreDrillWorkflow.Input(volume, record.nullIfPrimary(point(request).archive()));
+      case RESTORE -> restoreInput(point(request), view);
+    };
+  }
+
+  private RunInput<?> backupInput(VolumeRecord record)
+      throws BackstayException, IOException, InterruptedException {
+    String volume = record.volume();
+    if (info(record.primary(), volume).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
+      return new FullBackupWorkflow.Input(volume, null, null);
+    if (record.log().isPresent() && isLogSent(record))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.LOG_INTACT, "the volume is backed up continuously")
+              .attempted("back up " + volume)
+              .found("its log has no gap")
+              .next("to keep this moment, take a snapshot instead"));
+    return new HashBackupWorkflow.Input(volume, null, null);
+  }
+
+  /** Refuses here rather than in the run, so that the attempt does not count toward the limit. */
+  private SnapshotWorkflow.Input snapshotInput(VolumeRecord record)
+      throws BackstayException, IOException, InterruptedException {
+    ArchiveSelector.requireLog(record, "take a snapshot of");
+    if (isLogSent(record)) return new SnapshotWorkflow.Input(record.volume(), null, true, null);
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_PROTECTED, "a snapshot would not be restorable")
+            .attempted("take a snapshot of " + record.volume())
+            .found("the volume has no backup yet, or its log has a gap")
+            .next("start a backup first"));
+  }
+
+  private boolean isLogSent(VolumeRecord record)
+      throws BackstayException, IOException, InterruptedException {
+    return info(record.storage(), record.volume())
+        .flatMap(Reply.VolumeInfo::log)
+        .filter(Reply.LogInfo::protectedNow)
+        .isPresent();
+  }
+
+  private Optional<Reply.VolumeInfo> info(String server, String volume)
+      throws BackstayException, IOException, InterruptedException {
+    return connection
+        .servers()
+        .query(server, new Command.ListVolumes(volume), Reply.Volumes.class)
+        .find(volume);
+  }
+
+  private LocatedPoint point(Command.StartRun request)
+      throws BackstayException, IOException, InterruptedException {
+    return new PointClient(connection.servers(), connection.env())
+        .find(
+            request.volume(),
+            new PointSelector(request.gid().orElse(null), null, null, null),
+            null);
+  }
+
+  /** The input has no grant, so the archive refuses to overwrite a file or to leave its roots. */
+  private RestoreWorkflow.Input restoreInput(LocatedPoint point, CatalogView view)
+      throws BackstayException, IOException, InterruptedException {
+    Command find = new Command.FindRestoreRoot(point.chosen().point().sizeBytes());
+    String root =
+        connection.servers().query(point.archive(), find, Reply.RestoreRoot.class).directory();
+    String name =
+        "%s-gid%d-%s%s"
+            .formatted(
+                point.volume(),
+                point.gid(),
+                MOMENT.format(connection.env().now()),
+                Work.Restore.TEMPORARY_SUFFIX);
+    HostPath target =
+        new HostPath(
+            view.server(point.archive()).map(ServerRecord::host),
+            Path.of(root, name).normalize().toString());
+    return new RestoreWorkflow.Input(
+        point.volume(),
+        point.gid(),
+        null,
+        null,
+        null,
+        target.toString(),
+        false,
+        null,
+        point.archive(),
+        null);
+  }
+
+  private static BackstayException tooSoonError(Command.StartRun request, String id, Instant last) {
+    Instant again = last.plus(START_INTERVAL_MIN).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BUSY,
+                "the console can start this action only once per volume in %d minutes"
+                    .formatted(START_INTERVAL_MIN.toMinutes()))
+            .attempted(attempted(request))
+            .found("%s started at %s".formatted(id, last.truncatedTo(ChronoUnit.SECONDS)))
+            .next("try again at %s, or use the command line".formatted(again)));
+  }
+
+  private static BackstayException alreadyRunningError(Command.StartRun request, String id) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another run of this volume is in progress")
+            .attempted(attempted(request))
+            .found(id + " is running")
+            .next("try again when it has finished"));
+  }
+
+  private static String attempted(Command.StartRun request) {
+    return "start a %s run for %s".formatted(request.action().externalName(), request.volume());
+  }
+}

@@ -1,0 +1,54 @@
+package io.backstay.client.schedule;
+
+import io.backstay.model.Names;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.OverdueChecker;
+import io.backstay.policy.Plan;
+import io.backstay.workflow.retention.SharedRetentionLookup;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A backup policy with the volumes that it covers.
+ *
+ * @param volumes names and patterns, as they were typed
+ * @param covers names of the volumes that match now
+ * @param keep empty if all points are kept
+ * @param repairAfter how long an archive must be down before its volumes get a new copy, such as
+ *     "1h"; empty if they get none
+ */
+public record PolicySummary(
+    String policy,
+    String volumes,
+    List<String> covers,
+    String when,
+    Optional<String> keep,
+    List<String> copies,
+    Optional<String> repairAfter) {
+
+  static PolicySummary of(String name, List<ScheduleRecord> parts, List<String> names) {
+    ScheduleRecord first = parts.getFirst();
+    return new PolicySummary(
+        name,
+        first.volumes(),
+        names.stream().filter(Names.selectorPattern(first.volumes()).asMatchPredicate()).toList(),
+        parts.stream()
+            .filter(one -> one.run().equals(ScheduledRunKind.BACKUP_HASH.workflow))
+            .map(one -> one.paused() ? "paused" : OverdueChecker.describe(one.when()))
+            .findFirst()
+            .orElse("no backups"),
+        parts.stream()
+            .flatMap(one -> SharedRetentionLookup.of(one).stream())
+            .map(value -> RetentionShorthand.describe(value.policy()))
+            .findFirst(),
+        parts.stream()
+            .filter(one -> one.run().equals(ScheduledRunKind.REPLICATE.workflow))
+            .map(one -> String.valueOf(one.with().get("to")))
+            .sorted()
+            .toList(),
+        parts.stream()
+            .flatMap(one -> one.repairAfter().stream())
+            .map(Plan::formatDuration)
+            .findFirst());
+  }
+}

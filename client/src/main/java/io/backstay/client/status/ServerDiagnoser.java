@@ -1,0 +1,744 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.diagnosis.Problem.Subject;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.RemedyKind;
+import io.backstay.diagnosis.RemedyStep;
+import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.policy.Plan;
+import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.DiskInfo;
+import io.backstay.wire.Reply;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Finds problems of servers, Temporal, the supervisor and disks. */
+final class ServerDiagnoser {
+  private static final List<Kind> MAIN_FIRST =
+      List.of(
+          Kind.CATALOG_UNREACHABLE,
+          Kind.STORAGE_UNREACHABLE,
+          Kind.ARCHIVE_UNREACHABLE,
+          Kind.PROXY_UNREACHABLE,
+          Kind.TEMPORAL_UNREACHABLE,
+          Kind.NODE_UNREACHABLE,
+          Kind.WORKER_UNREACHABLE,
+          Kind.GATEWAY_UNREACHABLE);
+
+  private static final RemedyStep UP = new RemedyStep.StartServers(List.of());
+
+  private static final String ONLY_THERE =
+      "any volumes and points that exist only on the host that you delete; Backstay has not"
+          + " checked which ones these are";
+
+  private record UnreachableServer(
+      String name,
+      Kind unreachableKind,
+      Kind lostKind,
+      Optional<Long> pid,
+      Optional<Instant> since,
+      String error) {}
+
+  private final StatusReport report;
+  private final KnownHosts hosts;
+  private final HostProfile local;
+  private final HostInfo localInfo;
+
+  /** The load per processor above which even a healthy server may not respond in time. */
+  private static final int LOAD_MAX = 8;
+
+  /** Automatic renewals usually happen 30 days before the end. */
+  private static final Duration CONSOLE_CERTIFICATE_MIN = Duration.ofDays(14);
+
+  private final List<UnreachableServer> unreachableServers = new ArrayList<>();
+
+  /**
+   * @param report the status report; only its servers are used
+   */
+  ServerDiagnoser(StatusReport report, KnownHosts hosts) {
+    this.report = report;
+    this.hosts = hosts;
+    this.local = hosts.local().host();
+    this.localInfo = hosts.local().info();
+    StatusReport.Temporal temporal = report.temporal();
+    if (temporal.state() != StatusReport.State.UP)
+      unreachableServers.add(
+          new UnreachableServer(
+              HostInfo.TEMPORAL,
+              Kind.TEMPORAL_UNREACHABLE,
+              Kind.TEMPORAL_UNREACHABLE,
+              temporal.pid(),
+              temporal.since(),
+              temporal.error().orElse("it does not answer")));
+    for (StatusReport.Server server : report.servers())
+      if (server.state() != StatusReport.State.UP)
+        unreachableServers.add(
+            new UnreachableServer(
+                server.name(),
+                isNode(server) ? Kind.NODE_UNREACHABLE : unreachableKind(server.role()),
+                isNode(server) ? Kind.NODE_UNREACHABLE : lostKind(server.role()),
+                server.pid(),
+                server.since(),
+                server.error().orElse("it does not answer")));
+  }
+
+  /** Whether this is one of several catalog nodes, whose loss by itself stops nothing. */
+  private boolean isNode(StatusReport.Server server) {
+    return server.role() == Role.CATALOG
+        && (report.isReplicated() || !server.name().equals(local.catalog().name()));
+  }
+
+  /** Whether the group's own Temporal server moves between hosts (rule C12). */
+  private boolean isTemporalMobile() {
+    return report.isReplicated() && report.catalog().orElseThrow().externalTemporal().isEmpty();
+  }
+
+  private static Kind unreachableKind(Role role) {
+    return switch (role) {
+      case CATALOG -> Kind.CATALOG_UNREACHABLE;
+      case STORAGE -> Kind.STORAGE_UNREACHABLE;
+      case PROXY -> Kind.PROXY_UNREACHABLE;
+      case ARCHIVE -> Kind.ARCHIVE_UNREACHABLE;
+      case GATEWAY -> Kind.GATEWAY_UNREACHABLE;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_UNREACHABLE;
+    };
+  }
+
+  private static Kind lostKind(Role role) {
+    return switch (role) {
+      case CATALOG -> Kind.CATALOG_LOST;
+      case STORAGE -> Kind.STORAGE_LOST;
+      case PROXY -> Kind.PROXY_LOST;
+      case ARCHIVE -> Kind.ARCHIVE_LOST;
+      case GATEWAY -> Kind.GATEWAY_UNREACHABLE;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_UNREACHABLE;
+    };
+  }
+
+  Set<String> unreachableServers() {
+    return unreachableServers.stream().map(UnreachableServer::name).collect(Collectors.toSet());
+  }
+
+  List<RemedyStep> startSteps(String server) {
+    boolean isOther = divergedServers().stream().anyMatch(one -> one.name().equals(server));
+    if (isOther && !isCatalogOld()) return List.of(new RemedyStep.Rejoin(server));
+    return unreachableServers.stream()
+        .filter(one -> one.name().equals(server))
+        .findFirst()
+        .map(this::startSteps)
+        .orElse(List.of(UP));
+  }
+
+  /** The problems as another host would diagnose them. */
+  private ServerDiagnoser seenFrom(KnownHosts.KnownHost other) {
+    return new ServerDiagnoser(report, new KnownHosts(other, List.of()));
+  }
+
+  private List<RemedyStep> startSteps(UnreachableServer one) {
+    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(one.name());
+    if (other.isPresent())
+      return seenFrom(other.get()).startSteps(one).stream()
+          .map(step -> step.onHost(other.get().address()))
+          .toList();
+
+    if (isStoppedByTest(one.name())) return List.of(new RemedyStep.EndSimulation());
+    if (isForeign(one))
+      return List.of(
+          new RemedyStep.Manual(
+              "start the Temporal server at %s and its database; work in progress will then resume. To see what is missing: backstay temporal check"
+                  .formatted(report.temporal().address())));
+    if (host(one.name()).isPresent()) return List.of(startStepAt(host(one.name()).get()));
+    if (localInfo.lost().contains(one.name()))
+      return List.of(new RemedyStep.StartServers(List.of(one.name())));
+    if (one.pid().isEmpty()) return List.of(UP);
+    long pid = one.pid().get();
+    if (localInfo.process(one.name()).suspended())
+      return List.of(new RemedyStep.SignalProcess("CONT", pid));
+    // The process may just be slow: 'up' waits for it.
+    return isNew(one.name()) || isOverloaded()
+        ? List.of(UP)
+        : List.of(new RemedyStep.SignalProcess("KILL", pid), UP);
+  }
+
+  private boolean isForeign(UnreachableServer one) {
+    return one.name().equals(HostInfo.TEMPORAL)
+        && local.isFirst()
+        && !report.temporal().embedded()
+        && !isTemporalMobile();
+  }
+
+  /** The server's host; empty if it is this host. */
+  private Optional<String> host(String server) {
+    if (server.equals(HostInfo.TEMPORAL) && isTemporalMobile())
+      return report.servers().stream()
+          .filter(one ->
+              one.host().equals(report.catalog().orElseThrow().activeHost())
+                  && !local.hasServer(one.name()))
+          .map(one -> ServerRecord.hostOf(one.address()))
+          .findFirst();
+    if (server.equals(HostInfo.TEMPORAL) && !local.isFirst())
+      return Optional.of(local.catalog().addressHost());
+    return report.servers().stream()
+        .filter(one -> one.name().equals(server) && !local.hasServer(server))
+        .map(one -> ServerRecord.hostOf(one.address()))
+        .findFirst();
+  }
+
+  /** Backstay never executes commands on other hosts, so the operator must perform this step. */
+  private RemedyStep startStepAt(String host) {
+    String start =
+        "start host %1$s if it is down, then run: ssh %1$s backstay up. If that does not help, run 'backstay doctor' there"
+            .formatted(host);
+    boolean isFirst = !local.isFirst() && host.equals(local.catalog().addressHost());
+    if (isFirst && report.isReplicated())
+      return new RemedyStep.Manual(
+          start
+              + ". If that host is permanently lost, run 'backstay kit restore' on another host with a catalog node, then invite a new host to replace it");
+    return new RemedyStep.Manual(
+        isFirst
+            ? start
+                + ". If that host is permanently lost, this host can take over: backstay kit"
+                + " restore && backstay recover run"
+            : start
+                + ". If that host is permanently lost, invite a new host to replace it:"
+                + " backstay host invite "
+                + host);
+  }
+
+  private boolean isOverloaded() {
+    return localInfo.load() > LOAD_MAX;
+  }
+
+  private boolean isStoppedByTest(String server) {
+    return report.simulated().stream()
+        .anyMatch(
+            one -> one.kind() == SimulatedFailure.Kind.SERVER && one.servers().contains(server));
+  }
+
+  private boolean isNew(String server) {
+    return localInfo
+        .process(server)
+        .started()
+        .filter(started -> started.plusSeconds(60).isAfter(report.time()))
+        .isPresent();
+  }
+
+  List<Problem> diagnose(List<VolumeDiagnosis> volumes) {
+    List<Problem> all = new ArrayList<>(checkSimulatedFailures());
+    all.addAll(damagedFiles());
+    for (KnownHosts.KnownHost other : hosts.reported()) {
+      ServerDiagnoser there = seenFrom(other);
+      Stream.concat(there.damagedFiles().stream(), there.checkInvitations().stream())
+          .forEach(one -> all.add(one.withRemedy(one.remedy().onHost(other.address()))));
+    }
+    all.addAll(checkReachability(volumes));
+    if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
+      all.add(
+          new Problem(
+              Kind.SUPERVISOR_UNREACHABLE,
+              Subject.server(HostInfo.SUPERVISOR),
+              "no supervisor is running, so servers that crash will not be restarted",
+              Remedy.lossless(RemedyKind.RESTART, UP)));
+    all.addAll(checkDuplicates());
+    all.addAll(checkHistories());
+    all.addAll(checkDisks());
+    all.addAll(checkCertificates());
+    for (StatusReport.Server server : report.servers())
+      checkConsoleCertificate(server).ifPresent(all::add);
+    all.addAll(checkInvitations());
+    return all;
+  }
+
+  private List<Problem> damagedFiles() {
+    return localInfo.damagedFiles().isEmpty()
+        ? List.of()
+        : List.of(HostInfo.damagedFilesProblem(local.directory(), localInfo.damagedFiles()));
+  }
+
+  /** A remote host on which nothing responds gets a single finding, named after its main server. */
+  private List<Problem> checkReachability(List<VolumeDiagnosis> volumes) {
+    Map<String, List<UnreachableServer>> byCause = new LinkedHashMap<>();
+    for (UnreachableServer one : unreachableServers)
+      byCause
+          .computeIfAbsent(
+              host(one.name())
+                  .filter(host -> isUnreachable(host) && !hosts.hasProcessInfo(one.name()))
+                  .map("host "::concat)
+                  .orElse(one.name()),
+              _ -> new ArrayList<>())
+          .add(one);
+    List<Problem> problems = new ArrayList<>();
+    byCause.forEach((cause, all) -> {
+      List<Problem> each =
+          all.stream()
+              .sorted(Comparator.comparing(one -> MAIN_FIRST.indexOf(one.unreachableKind())))
+              .map(one -> withMajority(problem(one, volumes)))
+              .toList();
+      problems.add(each.size() == 1 ? each.getFirst() : mergeForHost(cause, each));
+    });
+    return problems;
+  }
+
+  /** Says what the loss of a voter means. */
+  private Problem withMajority(Problem problem) {
+    boolean isVoter =
+        problem.kind() == Kind.NODE_UNREACHABLE
+            && report.catalog().filter(nodes -> nodes.leader().isPresent()).stream()
+                .flatMap(nodes -> nodes.nodes().stream())
+                .anyMatch(
+                    node -> node.name().equals(problem.subjectName()) && node.role().isVoter());
+    if (!isVoter) return problem;
+    List<String> evidence = new ArrayList<>(problem.evidence());
+    evidence.add(
+        "the catalog works without %s, but the loss of another voter would stop it"
+            .formatted(problem.subjectName()));
+    return new Problem(
+        problem.kind(),
+        problem.subject(),
+        problem.since(),
+        evidence,
+        problem.remedy(),
+        problem.ruledOut(),
+        problem.fallbacks());
+  }
+
+  private boolean isUnreachable(String host) {
+    return report.servers().stream()
+        .filter(server -> ServerRecord.hostOf(server.address()).equals(host))
+        .noneMatch(server -> server.state() == StatusReport.State.UP);
+  }
+
+  private static Problem mergeForHost(String host, List<Problem> each) {
+    Problem main = each.getFirst();
+    List<Problem.Fallback> otherwise =
+        each.stream().flatMap(one -> one.fallbacks().stream()).distinct().toList();
+    String names = each.stream().map(Problem::subjectName).collect(Collectors.joining(", "));
+    return new Problem(
+        main.kind(),
+        main.subject(),
+        main.since(),
+        Stream.concat(
+                Stream.of(
+                    "none of the servers on %s is responding (%s): %s"
+                        .formatted(host, names, main.evidence().getFirst())),
+                each.stream()
+                    .filter(one -> one.kind() == Kind.NODE_UNREACHABLE)
+                    .flatMap(one -> one.evidence().stream().skip(1)))
+            .toList(),
+        main.remedy(),
+        List.of(),
+        main.kind() == Kind.CATALOG_UNREACHABLE ? afterTakeover(otherwise) : otherwise);
+  }
+
+  /** Without the first host, no per-volume command works. The takeover recovers all volumes. */
+  private static List<Problem.Fallback> afterTakeover(List<Problem.Fallback> perServer) {
+    Map<String, Set<String>> losses = new TreeMap<>();
+    for (Problem.Fallback one : perServer) {
+      Set<String> lost = losses.computeIfAbsent(one.volume(), _ -> new LinkedHashSet<>());
+      if (!one.remedy().loses().isEmpty()) lost.add(one.remedy().loses());
+    }
+    Remedy takeover = Remedy.manual("take over, as described above");
+    return losses.entrySet().stream()
+        .map(one ->
+            new Problem.Fallback(
+                one.getKey(), takeover.withLoss(String.join("; ", one.getValue()))))
+        .toList();
+  }
+
+  private List<Problem> checkHistories() {
+    return isCatalogOld()
+        ? List.of(oldCatalog(divergedServers()))
+        : divergedServers().stream().map(this::otherHistory).toList();
+  }
+
+  private List<StatusReport.Server> divergedServers() {
+    return report.servers().stream().filter(server -> server.otherCatalog().isPresent()).toList();
+  }
+
+  /**
+   * A lone server that has diverged from the catalog may just have taken part in a rehearsal. The
+   * catalog itself is stale if most servers have diverged from it, or if any server has a later
+   * state of the catalog's history (rule J5). Gateways have no say (rule W15).
+   */
+  boolean isCatalogOld() {
+    List<StatusReport.Server> others =
+        divergedServers().stream().filter(server -> server.role() != Role.GATEWAY).toList();
+    long reachable =
+        report.servers().stream()
+            .filter(server -> server.role() != Role.CATALOG && server.role() != Role.GATEWAY)
+            .filter(server -> server.state() == StatusReport.State.UP)
+            .count();
+    return others.size() * 2L > reachable
+        || others.stream().anyMatch(server -> isLater(server.otherCatalog().get()));
+  }
+
+  private static boolean isLater(CatalogInfo info) {
+    String history = info.known().history().id();
+    return info.other().filter(other -> other.history().id().equals(history)).isPresent();
+  }
+
+  private Problem oldCatalog(List<StatusReport.Server> others) {
+    String catalog = local.catalog().name();
+    List<RemedyStep> steps = new ArrayList<>();
+    report.servers().stream()
+        .filter(server -> server.name().equals(catalog))
+        .flatMap(server -> server.pid().stream())
+        .forEach(pid -> steps.add(new RemedyStep.SignalProcess("KILL", pid)));
+    steps.add(new RemedyStep.StartServers(List.of(catalog)));
+    Remedy remedy =
+        report.isReplicated()
+            ? Remedy.manual(
+                "on %s, begin a new history from the newest copy: backstay catalog recover"
+                    .formatted(local.catalog().addressHost()))
+            : new Remedy(RemedyKind.REPLACE, steps, "", "");
+    return new Problem(
+        Kind.CATALOG_OUTDATED,
+        Subject.server(catalog),
+        "the data on %s is older than the copies on %s, or has diverged from them: %s"
+            .formatted(
+                catalog,
+                others.stream().map(StatusReport.Server::name).collect(Collectors.joining(", ")),
+                describe(others.getFirst())),
+        remedy);
+  }
+
+  private Problem otherHistory(StatusReport.Server server) {
+    // A volume's data cannot be quarantined while clients are using it.
+    boolean keepsAside =
+        server.role() == Role.ARCHIVE || server.role().isStateless() || isNode(server);
+    return new Problem(
+        Kind.HISTORY_DIVERGED,
+        Subject.server(server.name()),
+        "the data on %s has diverged from the rest of the group, for example during a recovery rehearsal: %s"
+            .formatted(server.name(), describe(server)),
+        keepsAside
+            ? Remedy.lossless(RemedyKind.RESTART, new RemedyStep.Rejoin(server.name()))
+            : Remedy.manual(
+                    "mount the original disk of %1$s. If that disk is lost, move %2$s elsewhere and run 'backstay up --replace %1$s'"
+                        .formatted(server.name(), local.directory() + "/servers/" + server.name()))
+                .withLoss(
+                    "if you replace the server: any data that clients wrote to it after it"
+                        + " diverged from the group"));
+  }
+
+  private static String describe(StatusReport.Server server) {
+    CatalogInfo info = server.otherCatalog().orElseThrow();
+    return "%s last saw %s, but the catalog has %s"
+        .formatted(server.name(), info.known(), info.other().orElseThrow());
+  }
+
+  /** Outdated duplicates of a server that were found on another host and stopped (rule N6). */
+  private List<Problem> checkDuplicates() {
+    return report.servers().stream()
+        .flatMap(server -> server.copies().stream())
+        .collect(
+            Collectors.toMap(
+                Reply.StaleClone::server, copy -> copy, (one, _) -> one, LinkedHashMap::new))
+        .values()
+        .stream()
+        .map(copy ->
+            new Problem(
+                Kind.SERVER_CLONED,
+                Subject.server(copy.server()),
+                Optional.of(copy.stopped()),
+                List.of(
+                    "another host, at %s, has an outdated duplicate of %s. The duplicate was stopped"
+                        .formatted(ServerRecord.hostOf(copy.address()), copy.server())),
+                Remedy.manual(
+                        "run 'backstay doctor' on that host. Before you delete the host, copy"
+                            + " any data that exists only there. This finding clears after a day")
+                    .withLoss(ONLY_THERE),
+                List.of(),
+                List.of()))
+        .toList();
+  }
+
+  /** Simulated failures, which expire automatically (rule P18). */
+  private List<Problem> checkSimulatedFailures() {
+    return report.simulated().stream()
+        .map(one ->
+            new Problem(
+                Kind.SIMULATED_FAILURE,
+                Subject.server(one.servers().getFirst()),
+                Optional.of(one.since()),
+                List.of(
+                    "%s until %s: simulated by 'backstay drill'"
+                        .formatted(one.description(), one.until().truncatedTo(ChronoUnit.SECONDS))),
+                Remedy.lossless(RemedyKind.WAIT, new RemedyStep.EndSimulation()),
+                List.of(),
+                List.of()))
+        .toList();
+  }
+
+  private Problem problem(UnreachableServer one, List<VolumeDiagnosis> volumes) {
+    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(one.name());
+    if (other.isPresent()) {
+      Problem there = seenFrom(other.get()).problem(one, volumes);
+      String host = other.get().address();
+      // For a copied server, the advice is text from the report, which that host could forge.
+      return there.withRemedy(
+          there.kind() == Kind.SERVER_CLONED
+              ? Remedy.manual("run 'backstay doctor' on " + host).withLoss(ONLY_THERE)
+              : there.remedy().onHost(host));
+    }
+
+    List<Problem.Fallback> otherwise =
+        volumes.stream()
+            .flatMap(volume -> volume.fallbackIfLost(unreachableServers(), one.name()).stream())
+            .toList();
+    Optional<HostInfo.MissingFiles> missing =
+        Optional.ofNullable(localInfo.missing().get(one.name()));
+    if (missing.isPresent()) {
+      ErrorInfo reason = missing.get().reason();
+      String found = "%s: %s".formatted(reason.message(), reason.found());
+      if (missing.get().isDuplicate())
+        return problem(
+            one,
+            Kind.SERVER_CLONED,
+            found,
+            Remedy.manual(reason.next()).withLoss(ONLY_THERE),
+            List.of());
+      return missing.get().isElsewhere()
+          ? problem(one, one.unreachableKind(), found, mountRemedy(one.name()), List.of())
+          : problem(
+              one,
+              missing.get().isOld() ? Kind.CATALOG_OUTDATED : one.lostKind(),
+              found,
+              replaceRemedy(one, otherwise),
+              List.of());
+    }
+    if (localInfo.process(one.name()).stuck())
+      return problem(
+          one,
+          one.unreachableKind(),
+          HostInfo.LocalProcess.STUCK,
+          Remedy.manual(HostInfo.LocalProcess.UNSTICK),
+          List.of());
+    List<String> evidence = new ArrayList<>(List.of(one.error()));
+    one.pid()
+        .filter(_ -> localInfo.process(one.name()).suspended())
+        .ifPresent(pid -> evidence.add("process %d has been suspended by a signal".formatted(pid)));
+    if (one.pid().isPresent() && isOverloaded())
+      evidence.add(
+          "the host is overloaded: %.0f processes per processor. Wait, or stop other programs"
+              .formatted(localInfo.load()));
+    return problem(
+        one,
+        one.unreachableKind(),
+        String.join("; ", evidence),
+        new Remedy(
+            isForeign(one) || host(one.name()).isPresent() ? RemedyKind.MANUAL : RemedyKind.RESTART,
+            startSteps(one),
+            "",
+            ""),
+        otherwise);
+  }
+
+  private static Problem problem(
+      UnreachableServer one,
+      Kind kind,
+      String found,
+      Remedy remedy,
+      List<Problem.Fallback> otherwise) {
+    return new Problem(
+        kind,
+        Subject.server(one.name()),
+        one.since(),
+        List.of(found),
+        remedy,
+        List.of(),
+        otherwise);
+  }
+
+  private static Remedy mountRemedy(String server) {
+    return Remedy.manual(
+        "mount the disk of %1$s; if the disk is lost, run 'backstay up --replace %1$s' instead"
+            .formatted(server),
+        UP);
+  }
+
+  /** One command covers all lost servers, because none can start until the loss is confirmed. */
+  private Remedy replaceRemedy(UnreachableServer one, List<Problem.Fallback> otherwise) {
+    String loses =
+        one.unreachableKind() == Kind.CATALOG_UNREACHABLE
+            ? "any changes made in the last few seconds before the failure"
+            : otherwise.stream()
+                .filter(gone -> !gone.remedy().loses().isEmpty())
+                .map(gone -> "%s: %s".formatted(gone.volume(), gone.remedy().loses()))
+                .collect(Collectors.joining("; "));
+    // A hung process still has the deleted files open.
+    List<RemedyStep> steps = new ArrayList<>();
+    one.pid().ifPresent(pid -> steps.add(new RemedyStep.SignalProcess("KILL", pid)));
+    steps.add(new RemedyStep.StartServers(localInfo.lost()));
+    return new Remedy(RemedyKind.REPLACE, steps, loses, "");
+  }
+
+  private record DiskUser(StatusReport.Server server, ServerDiskUsage disk, boolean isPool) {}
+
+  private static Stream<DiskUser> disksOf(StatusReport.Server server) {
+    return Stream.concat(
+        server.disk().map(disk -> new DiskUser(server, disk, server.pool().isPresent())).stream(),
+        server
+            .pool()
+            .flatMap(pool -> new PoolStatus(server.name(), pool).indexDisk())
+            .map(disk -> new DiskUser(server, disk, false))
+            .stream());
+  }
+
+  /** One problem for each disk, even if several servers use it. */
+  private List<Problem> checkDisks() {
+    Map<String, List<DiskUser>> byDisk = new LinkedHashMap<>();
+    for (DiskUser user : report.servers().stream().flatMap(ServerDiagnoser::disksOf).toList()) {
+      if (user.disk().error().isEmpty()) continue;
+      // The report does not identify disks, so assume that the same host and size mean the same
+      // disk.
+      String disk = user.server().host() + " " + user.disk().totalBytes();
+      byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(user);
+    }
+    return byDisk.values().stream().map(this::disk).toList();
+  }
+
+  private Problem disk(List<DiskUser> users) {
+    DiskUser first =
+        users.stream()
+            .filter(user -> user.server().role() == Role.ARCHIVE)
+            .findFirst()
+            .orElse(users.getFirst());
+    StatusReport.Server limit = first.server();
+    ServerDiskUsage disk = first.disk();
+    boolean hasPoints = first.isPool() || limit.pool().isEmpty();
+    return new Problem(
+        disk.isFull() ? Kind.DISK_FULL : Kind.DISK_FILLING,
+        Subject.server(limit.name()),
+        "%s: %s"
+            .formatted(
+                users.stream().map(user -> user.server().name()).collect(Collectors.joining(", ")),
+                disk.error().orElseThrow()
+                    + (hasPoints ? recoverable(limit.name()) : "")
+                    + aboutTemporal(users)),
+        first.isPool()
+            ? Remedy.manual(
+                "free up space in the pool of %1$s; to see its disks: backstay disk status %1$s"
+                    .formatted(limit.name()))
+            : Remedy.manual(
+                "free up space on the disk that contains %s/servers/%s"
+                    .formatted(
+                        hosts.reportingHost(limit.name()).orElse(hosts.local()).host().directory(),
+                        limit.name())));
+  }
+
+  /** A worker's directory is on the same disk as Temporal's database. */
+  private String aboutTemporal(List<DiskUser> users) {
+    boolean isStarved =
+        users.stream()
+            .anyMatch(user ->
+                user.server().role() == Role.WORKER
+                    && user.disk().freeBytes() < DiskInfo.TEMPORAL_BYTES_MIN
+                    && (isTemporalMobile()
+                        ? user.server().host().equals(report.catalog().orElseThrow().activeHost())
+                        : report.temporal().embedded()
+                            && user.server().host().equals(local.catalog().host())));
+    return isStarved
+        ? ". Temporal's database is on this disk too, so runs and schedules on all hosts may stop"
+        : "";
+  }
+
+  /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */
+  private String recoverable(String archive) {
+    long bytes =
+        report.deleted().stream()
+            .filter(one -> one.archive().equals(archive))
+            .mapToLong(one -> one.storedBytes().orElse(0L))
+            .sum();
+    return bytes == 0
+        ? ""
+        : ". Deleted data takes up %s and is purged first when space runs out; to list that data: backstay volume list --deleted"
+            .formatted(Plan.formatBytes(bytes));
+  }
+
+  /** Reports certificates that are about to expire, which indicates that renewal has failed. */
+  private List<Problem> checkCertificates() {
+    return report.servers().stream()
+        .filter(server ->
+            server
+                .certificateDaysLeft()
+                .filter(days -> days < StatusReport.CERTIFICATE_DAYS_MIN)
+                .isPresent())
+        .map(server ->
+            new Problem(
+                Kind.CERTIFICATE_EXPIRED,
+                Subject.server(server.name()),
+                describeExpiry(server.name(), server.certificateDaysLeft().get()),
+                renewRemedy(server)))
+        .toList();
+  }
+
+  /** Backstay cannot renew this certificate, because it comes from an outside authority. */
+  private Optional<Problem> checkConsoleCertificate(StatusReport.Server gateway) {
+    return hosts
+        .process(gateway.name())
+        .consoleCertificateEnd()
+        .filter(end -> end.minus(CONSOLE_CERTIFICATE_MIN).isBefore(report.time()))
+        .map(end ->
+            new Problem(
+                Kind.CONSOLE_CERTIFICATE_EXPIRING,
+                Subject.server(gateway.name()),
+                "the certificate of the console on %s %s at %s"
+                    .formatted(
+                        gateway.name(), end.isBefore(report.time()) ? "expired" : "expires", end),
+                Remedy.manual(
+                    "renew the files given as --console-cert and --console-key on %s; the gateway reloads them by itself"
+                        .formatted(gateway.host()))));
+  }
+
+  private static String describeExpiry(String server, long days) {
+    return days < 0
+        ? "the certificate for %s has expired".formatted(server)
+        : "the certificate for %s expires in %d days and has not been renewed"
+            .formatted(server, days);
+  }
+
+  /**
+   * The first host renews a certificate only if the server presents the old certificate (rule N5).
+   */
+  private Remedy renewRemedy(StatusReport.Server server) {
+    if (local.isFirst() && local.hasServer(server.name()))
+      return Remedy.lossless(RemedyKind.RESTART, UP);
+    if (server.certificateDaysLeft().get() < 0)
+      return Remedy.manual(HostProfile.rejoinInstructions(local.catalog(), server.host()));
+    return Remedy.manual(
+        local.isFirst()
+            ? "look for the cause in " + localInfo.process(HostInfo.UPKEEP).log()
+            : "to find the cause: ssh %s backstay doctor".formatted(local.catalog().addressHost()));
+  }
+
+  private List<Problem> checkInvitations() {
+    return localInfo.misusedInvitations().stream()
+        .map(host ->
+            new Problem(
+                Kind.INVITATION_MISUSED,
+                Subject.server(host),
+                "someone else used the invitation for %s, with a different key".formatted(host),
+                Remedy.manual(
+                    "if the host %1$s in 'backstay host list' is not yours: backstay host remove %1$s. To clear this finding, invite the host again: backstay host invite %1$s"
+                        .formatted(host))))
+        .toList();
+  }
+}

@@ -1,0 +1,207 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.model.Names;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeRecord;
+import io.backstay.policy.OverdueChecker;
+import io.backstay.policy.Plan;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.vm.VmDrillWorkflow;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The findings about virtual machines (rules V11, V14 and V17).
+ *
+ * @param replies the VMs of the storage servers; empty if the group backs up no VM
+ */
+record VmDiagnoser(
+    CatalogView view, Map<String, Reply.Vms> replies, List<ScheduleRecord> schedules, Instant now) {
+  /** One failure may be due to an unusual burst of writes. */
+  private static final int SHORTAGES_REPORTED = 2;
+
+  List<Problem> diagnose() {
+    Map<String, VmVolumes> known = VmVolumes.groupByPrefix(view.volumes().values());
+    List<Problem> problems = new ArrayList<>();
+    new TreeMap<>(replies)
+        .forEach((storage, listed) -> {
+          // Report libvirt errors only for hosts with backed-up VMs. Others may just have virsh
+          // installed.
+          if (known.values().stream().anyMatch(one -> one.storage().equals(storage)))
+            listed.error().ifPresent(error -> problems.add(unreachableProblem(storage, error)));
+          List<VmInfo> unprotected = new ArrayList<>();
+          for (VmInfo vm : listed.vms()) {
+            if (vm.coverage() == VmInfo.Coverage.EXCLUDED) continue;
+            Optional<VmVolumes> volumes = Optional.ofNullable(known.get(vm.prefix()));
+            if (volumes.filter(own -> own.storage().equals(storage)).isPresent())
+              problems.addAll(diagnoseVm(storage, vm, volumes.get()));
+            else if (volumes
+                .filter(own -> view.hostOf(own.storage()).equals(view.hostOf(storage)))
+                .isEmpty()) unprotected.add(vm);
+          }
+          if (!unprotected.isEmpty()) problems.add(unprotectedProblem(storage, unprotected, known));
+        });
+    return problems;
+  }
+
+  private Problem unreachableProblem(String storage, String error) {
+    return new Problem(
+        Problem.Kind.LIBVIRT_UNREACHABLE,
+        Problem.Subject.server(storage),
+        "the VMs on %s cannot be listed or backed up: %s".formatted(view.hostOf(storage), error),
+        Remedy.manual(
+            "check libvirt on %s: systemctl status libvirtd; virsh list --all"
+                .formatted(view.hostOf(storage))));
+  }
+
+  private Problem unprotectedProblem(
+      String storage, List<VmInfo> vms, Map<String, VmVolumes> known) {
+    List<String> names =
+        vms.stream()
+            .map(vm ->
+                known.containsKey(vm.prefix())
+                    ? "%s (a duplicate of the VM on %s; do not start both)"
+                        .formatted(vm.name(), view.hostOf(known.get(vm.prefix()).storage()))
+                    : vm.name())
+            .toList();
+    return new Problem(
+        Problem.Kind.VM_UNPROTECTED,
+        Problem.Subject.server(storage),
+        "these VMs on %s are not backed up: %s"
+            .formatted(view.hostOf(storage), Names.summarize(names)),
+        Remedy.manual(
+            "to back them up: backstay vm add --all --host %1$s --schedule 1d. To leave one out: backstay vm remove %2$s --host %1$s"
+                .formatted(view.hostOf(storage), vms.getFirst().name())));
+  }
+
+  private List<Problem> diagnoseVm(String storage, VmInfo vm, VmVolumes volumes) {
+    Problem.Subject subject = Problem.Subject.volumeAt(volumes.definition().volume(), storage);
+    return Stream.of(
+            checkIncomplete(subject, vm, volumes),
+            vm.scratch()
+                .filter(one -> one.failures() >= SHORTAGES_REPORTED)
+                .map(one -> shortageProblem(subject, vm, one)),
+            checkDrill(subject, vm))
+        .flatMap(Optional::stream)
+        .toList();
+  }
+
+  private static Optional<Problem> checkIncomplete(
+      Problem.Subject subject, VmInfo vm, VmVolumes volumes) {
+    Map<String, String> parts = new LinkedHashMap<>();
+    for (VmInfo.Disk disk : vm.disks()) {
+      if (disk.excluded()) continue;
+      if (disk.problem().isPresent()) parts.put(disk.target(), disk.problem().get());
+      else if (isSmaller(disk, volumes))
+        parts.put(
+            disk.target(), "the disk is smaller than its volume; enlarge it, or delete the volume");
+      else if (!volumes.isBackedUpFrom(volumes.storage(), new VmDisk(vm.uuid(), disk.target())))
+        parts.put(disk.target(), "the disk is new, and has no backup yet");
+    }
+    vm.omissions()
+        .forEach(
+            omittedDevice -> parts.putIfAbsent(omittedDevice.part(), omittedDevice.description()));
+    if (parts.isEmpty()) return Optional.empty();
+    String found =
+        parts.entrySet().stream()
+            .map(part -> part.getKey() + ": " + part.getValue())
+            .collect(Collectors.joining("; "));
+    return Optional.of(
+        new Problem(
+            Problem.Kind.VM_INCOMPLETE,
+            subject,
+            "the backup of VM %s is incomplete. %s".formatted(vm.name(), found),
+            Remedy.manual(
+                "fix the cause, then run: backstay backup hash vm:%3$s. If these parts are not needed: backstay vm add %1$s --exclude %2$s"
+                    .formatted(vm.name(), String.join(",", parts.keySet()), vm.prefix()))));
+  }
+
+  private static boolean isSmaller(VmInfo.Disk disk, VmVolumes volumes) {
+    VolumeRecord record = volumes.disks().get(disk.target());
+    return record != null
+        && disk.sizeBytes().filter(bytes -> bytes < record.sizeBytes()).isPresent();
+  }
+
+  private static Problem shortageProblem(
+      Problem.Subject subject, VmInfo vm, VmInfo.ScratchShortage shortage) {
+    long mebibytes = Math.ceilDiv(shortage.neededBytes(), 1 << 20);
+    return new Problem(
+        Problem.Kind.VM_SCRATCH_FULL,
+        subject,
+        "the last %d backups of VM %s ran out of scratch space in %s. It needs up to %s, on a file system that keeps as much again, or 16 GiB, free"
+            .formatted(
+                shortage.failures(),
+                vm.name(),
+                shortage.directory(),
+                Plan.formatBytes(shortage.neededBytes())),
+        Remedy.manual(
+            "back up at a quieter time or without a rate limit, or provide the space: backstay vm add %s --scratch DIR --scratch-limit %dM"
+                .formatted(vm.name(), mebibytes)));
+  }
+
+  private Optional<Problem> checkDrill(Problem.Subject subject, VmInfo vm) {
+    return lastDrill(vm)
+        .filter(last -> last.getValue().outcome() == VmInfo.RehearsalResult.Outcome.FAILED)
+        .map(last ->
+            "VM %s did not boot in its restore drill on %s at %s%s"
+                .formatted(
+                    vm.name(),
+                    view.hostOf(last.getKey()),
+                    last.getValue().time().truncatedTo(ChronoUnit.SECONDS),
+                    last.getValue()
+                        .screenshot()
+                        .map("; its screen is in %s"::formatted)
+                        .orElse("")))
+        .or(() -> overdue(subject.volume().orElseThrow(), vm))
+        .map(found ->
+            new Problem(
+                Problem.Kind.VM_DRILL_FAILED,
+                subject,
+                found,
+                Remedy.manual(
+                    "find the cause, then repeat the drill: backstay drill restore --vm "
+                        + vm.name())));
+  }
+
+  /** The VM's newest drill on any host, with the storage server that ran it. */
+  private Optional<Map.Entry<String, VmInfo.RehearsalResult>> lastDrill(VmInfo vm) {
+    return replies.entrySet().stream()
+        .filter(host -> host.getValue().rehearsals().containsKey(vm.prefix()))
+        .map(host -> Map.entry(host.getKey(), host.getValue().rehearsals().get(vm.prefix())))
+        .max(Comparator.comparing(drill -> drill.getValue().time()));
+  }
+
+  /** A drill that is refused before the VM starts leaves no outcome. */
+  private Optional<String> overdue(String volume, VmInfo vm) {
+    return schedules.stream()
+        .filter(one -> !one.paused() && one.run().equals(VmDrillWorkflow.TYPE))
+        .filter(one -> Names.selectorPattern(one.volumes()).matcher(volume).matches())
+        .filter(one -> {
+          Instant last =
+              lastDrill(vm)
+                  .map(drill -> drill.getValue().time())
+                  .filter(one.since()::isBefore)
+                  .orElse(one.since());
+          return OverdueChecker.deadline(one.when(), last).isBefore(now);
+        })
+        .map(one ->
+            "schedule %s has not rehearsed VM %s in time; see 'backstay schedule list'"
+                .formatted(one.name(), vm.name()))
+        .findFirst();
+  }
+}

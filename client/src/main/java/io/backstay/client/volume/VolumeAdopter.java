@@ -1,0 +1,76 @@
+package io.backstay.client.volume;
+
+import io.backstay.client.connection.FanOutResult;
+import io.backstay.diagnosis.UnknownVolume;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.GroupHistory;
+import io.backstay.model.Role;
+import io.backstay.model.VolumeRecord;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command.AdoptVolume;
+import io.backstay.wire.Command.FindVolumeRecord;
+import io.backstay.wire.Command.ListVolumes;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ServerRpc;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Adds a volume back to the catalog, using the records that other servers still have. */
+record VolumeAdopter(ServerRpc servers, String volume) {
+  VolumeClient.AdoptResult adopt() throws BackstayException, IOException, InterruptedException {
+    List<String> all = FanOutResult.serverNames(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+    // Ignore unreachable servers: the others may have the same record or a newer one.
+    Map<String, Reply.Volumes> replies =
+        FanOutResult.callAll(servers, all, new ListVolumes(), Reply.Volumes.class).replies();
+    UnknownVolume found =
+        UnknownVolume.findAll(Set.of(), replies).stream()
+            .filter(one -> one.name().equals(volume))
+            .findFirst()
+            .orElseThrow(this::notFound);
+    long epoch =
+        replies.values().stream()
+            .flatMap(volumes -> volumes.find(volume).stream())
+            .mapToLong(Reply.VolumeInfo::epoch)
+            .max()
+            .orElse(0);
+    VolumeRecord newest = newest(servers, found.servers());
+    servers.send(ServerRpc.CATALOG, new AdoptVolume(newest, epoch));
+    return new VolumeClient.AdoptResult(
+        volume, newest.storage(), newest.allArchives(), found.servers());
+  }
+
+  private BackstayException notFound() {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_VOLUME, "no server has a volume named '%s'".formatted(volume))
+            .attempted("adopt " + volume)
+            .next("to see which volumes can be adopted: backstay doctor"));
+  }
+
+  /** Versions are comparable only within one history; a rehearsal, for example, has its own. */
+  private static boolean isOf(GroupHistory own, VolumeRecord record) {
+    return record.history().filter(own::descendsFrom).isPresent();
+  }
+
+  private VolumeRecord newest(ServerRpc servers, List<String> serversWithVolume)
+      throws IOException, BackstayException, InterruptedException {
+    List<VolumeRecord> records = new ArrayList<>();
+    for (String server : serversWithVolume) {
+      Reply.SignedRecord signed =
+          servers.query(server, new FindVolumeRecord(volume), Reply.SignedRecord.class);
+      records.add(Cbor.decodeVolumeRecord(signed.record()));
+    }
+    GroupHistory own = servers.catalog().version().history();
+    return records.stream()
+        .max(
+            Comparator.comparing((VolumeRecord one) -> isOf(own, one))
+                .thenComparing(VolumeRecord::version))
+        .orElseThrow(this::notFound);
+  }
+}

@@ -1,0 +1,15 @@
+package io.backstay.gateway.api;
+
+import io.backstay.gateway.http.Route;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** All routes of the HTTP API (rule W7). */
+public final class ApiRoutes {
+  public static final List<Route> ROUTES =
+      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL, RunRoutes.ALL, FileRoutes.ALL)
+          .flatMap(List::stream)
+          .toList();
+
+  private ApiRoutes() {}
+}

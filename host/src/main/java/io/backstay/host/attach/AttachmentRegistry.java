@@ -1,0 +1,142 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.ProgramRunner;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.Env;
+import io.backstay.server.ServerConfig;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** The attached volumes of all storage servers that a group has on this host. */
+public record AttachmentRegistry(
+    GroupLayout layout, GroupFile group, ProgramRunner programRunner, Env env) {
+  /**
+   * A volume's attachment, whether or not it exists yet.
+   *
+   * @throws BackstayException if the volume cannot be attached, or only on another host
+   */
+  public LocalAttachment forVolume(VolumeRecord record) throws BackstayException, IOException {
+    String volume = record.volume();
+    record.requireActive();
+    if (record.kind() != VolumeKind.LOGGED)
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NEEDS_LOG, "only logged volumes can be attached")
+              .found(
+                  "%s is a plain volume; programs use %s directly"
+                      .formatted(volume, record.device())));
+    if (!record.standbys().isEmpty())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "a volume with a standby cannot be attached")
+              .found(
+                  "an attached device waits for a failed server, but a RAID needs an error to switch to the standby")
+              .next(
+                  "connect NBD clients to both addresses in 'backstay volume show %s'"
+                      .formatted(volume)));
+    return forVolume(volume, record.storage());
+  }
+
+  /**
+   * @throws BackstayException {@code unsupported} if the storage server is on another host
+   */
+  public LocalAttachment forVolume(String volume, String storage)
+      throws BackstayException, IOException {
+    if (group.hasServer(storage))
+      return new LocalAttachment(volume, storage, directory(storage), programRunner, env);
+    throw wrongHostError(storage + " is on another host");
+  }
+
+  public static BackstayException wrongHostError(String found) {
+    return new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNSUPPORTED,
+                "a volume can be attached only on the host of its storage server")
+            .found(found)
+            .next("run 'backstay volume attach' on that host, which 'backstay server list' shows"));
+  }
+
+  /** The volume's existing attachment. Asks no server. */
+  public Optional<LocalAttachment> find(String volume) throws IOException {
+    for (ServerRecord storage : group.servers(Role.STORAGE)) {
+      LocalAttachment attachment =
+          new LocalAttachment(
+              volume, storage.name(), directory(storage.name()), programRunner, env);
+      if (attachment.exists()) return Optional.of(attachment);
+    }
+    return Optional.empty();
+  }
+
+  /** Whether any volume is supposed to be attached. */
+  public boolean hasAttachments() throws IOException {
+    return !all().isEmpty();
+  }
+
+  /** Call after 'up', so that systemd unmounts the volumes before it stops their servers. */
+  public void registerForShutdown() throws IOException, InterruptedException {
+    Optional<SystemdUnitInstaller> units = SystemdUnitInstaller.of(layout, programRunner);
+    if (units.isPresent() && hasAttachments()) units.get().activateService();
+  }
+
+  /** Whether the host is shutting down, so that no server will come back for waiting requests. */
+  public boolean isShuttingDown() throws IOException, InterruptedException {
+    Optional<SystemdUnitInstaller> units = SystemdUnitInstaller.of(layout, programRunner);
+    return units.isPresent() && hasAttachments() && units.get().isShuttingDown();
+  }
+
+  /**
+   * Unmounts or flushes whatever the administrator has mounted by hand. Gives up after the timeout,
+   * because a volume may not be served.
+   */
+  public void unmountAll(Duration timeout) throws IOException, InterruptedException {
+    List<Runnable> tasks = new ArrayList<>();
+    for (LocalAttachment attachment : all())
+      tasks.add(() -> {
+        try {
+          attachment.unmountAll();
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        }
+      });
+    env.forkAll("unmount", tasks).await(timeout);
+  }
+
+  /** Fails all waiting requests. The servers must be stopped, or they would create new devices. */
+  public void disconnectAll() throws IOException, InterruptedException {
+    for (LocalAttachment attachment : all()) attachment.disconnect();
+  }
+
+  private List<LocalAttachment> all() throws IOException {
+    List<LocalAttachment> all = new ArrayList<>();
+    for (ServerRecord storage : group.servers(Role.STORAGE)) {
+      Path server = directory(storage.name());
+      for (String volume : new AttachmentStore(server).volumes())
+        all.add(new LocalAttachment(volume, storage.name(), server, programRunner, env));
+    }
+    return all;
+  }
+
+  /**
+   * A damaged configuration must not keep anybody from detaching a volume or stopping the group.
+   */
+  private Path directory(String storage) {
+    try {
+      return Path.of(ServerConfig.read(layout.configFile(storage)).directory());
+    } catch (IOException e) {
+      return layout.serverDirectory(storage);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.KernelDisk;
+import io.backstay.device.NativeSocket;
+import io.backstay.device.NbdNetlink;
+import io.backstay.nbd.NegotiatedExport;
+import io.backstay.nbd.UnixSocketEndpoint;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * Connects the kernel's NBD driver directly to the storage server (rule AT2). The kernel holds the
+ * requests while it has no connection, but it never reconnects by itself.
+ */
+record KernelNbdDriver(NbdNetlink netlink) implements DeviceDriver {
+  /**
+   * Requests that were in flight when a connection failed are sent again only when this timer
+   * expires. The kernel's default is 30 seconds. On a working connection, it just logs a line.
+   */
+  private static final Duration RESEND_AFTER = Duration.ofSeconds(2);
+
+  @Override
+  public KernelDisk create(BackendId id, Path socket) throws IOException {
+    try (NativeSocket connection = NativeSocket.connect(socket)) {
+      NegotiatedExport export = NegotiatedExport.negotiate(connection, id.exportName());
+      KernelDisk disk =
+          netlink.connect(
+              id.encode(), connection, export.sizeBytes(), export.flags(), RECONNECT_TIMEOUT);
+      disk.writeAttribute("queue/io_timeout", Long.toString(RESEND_AFTER.toMillis()));
+      return disk;
+    }
+  }
+
+  /**
+   * If a socket is offered before the kernel has noticed the old one's failure, the kernel closes
+   * it. The export then still has no connection, and the next call offers another.
+   */
+  @Override
+  public boolean reconcile(
+      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
+      throws IOException {
+    if (!export.isConnected()) {
+      try (NativeSocket connection = NativeSocket.connect(endpoint.deviceSocket())) {
+        NegotiatedExport.negotiate(connection, device.id().exportName());
+        return netlink.reconnect(device.disk(), device.id().encode(), connection);
+      }
+    }
+    if (device.disk().sizeBytes() < export.sizeBytes())
+      netlink.resize(device.disk(), device.id().encode(), export.sizeBytes());
+    return true;
+  }
+
+  @Override
+  public void destroy(AttachedDevice device) throws IOException {
+    if (device.exists()) netlink.disconnect(device.disk());
+  }
+}

@@ -1,0 +1,83 @@
+package io.backstay.host.group;
+
+import io.backstay.authority.PeerUri;
+import io.backstay.model.ActiveHost;
+import io.backstay.model.BackstayException;
+import io.backstay.model.NodeList;
+import io.backstay.model.SignedContent;
+import io.backstay.pki.CertificateFiles;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ServerRpc;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.UnaryOperator;
+
+/** Signs the catalog's list of nodes with the first host's operator key (rule C17). */
+public record NodeListEditor(GroupLayout layout, GroupFile group) {
+
+  /** This host's node, with the keys that its certificates have now. */
+  public NodeList.Node localNode() throws IOException {
+    String name = group.localNode().orElseThrow().name();
+    return new NodeList.Node(
+        name,
+        false,
+        key(name + "-signing"),
+        group.temporal().hasOwnCertificate() ? key(ProcessSpec.TEMPORAL) : "");
+  }
+
+  private String key(String certificate) throws IOException {
+    Path file = layout.certificatesDirectory().resolve(certificate + ".crt");
+    return PeerUri.keyHash(CertificateFiles.readCertificate(file));
+  }
+
+  public SignedContent sign(NodeList list) throws IOException {
+    return OperatorCredentials.of(layout).signing().load().sign(Cbor.write(list));
+  }
+
+  /** Reads the membership from the leader, never from a copy. */
+  public static Membership readMembership(ServerRpc servers)
+      throws BackstayException, IOException, InterruptedException {
+    return servers
+        .query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class)
+        .membership();
+  }
+
+  /**
+   * Changes the list in the catalog. The first change also names this host as the active one.
+   *
+   * @param change gets the present list, and returns it or the next one
+   */
+  public void update(ServerRpc servers, UnaryOperator<NodeList> change)
+      throws BackstayException, IOException, InterruptedException {
+    Membership now = readMembership(servers);
+    if (now.active().isEmpty())
+      servers.send(
+          ServerRpc.CATALOG,
+          new Command.SetActiveHost(
+              new ActiveHost(localNode().name(), 0, group.temporal().externalAddress())));
+    NodeList present =
+        now.list().isPresent() ? now.list().get() : NodeList.of(group.group(), localNode());
+    NodeList next = change.apply(present);
+    boolean isSame =
+        next.nodes().equals(present.nodes())
+            && next.voters() == present.voters()
+            && next.authority().equals(present.authority());
+    if (!isSame) servers.send(ServerRpc.CATALOG, new Command.ChangeNodes(sign(next)));
+  }
+
+  /**
+   * Lists a node's keys. A new node is a spare until 'catalog add' gives it its part; a known one
+   * keeps its part.
+   */
+  public void enrol(ServerRpc servers, NodeList.Node node)
+      throws BackstayException, IOException, InterruptedException {
+    update(
+        servers,
+        list ->
+            list.withNode(
+                node.withSpare(list.node(node.name()).map(NodeList.Node::spare).orElse(true))));
+  }
+}

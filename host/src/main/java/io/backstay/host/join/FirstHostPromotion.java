@@ -1,0 +1,115 @@
+package io.backstay.host.join;
+
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.CatalogCopyFinder;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.NodeListEditor;
+import io.backstay.host.kit.KitKey;
+import io.backstay.host.kit.RecoveryKit;
+import io.backstay.host.supervisor.GroupController;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.NodeList;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Env;
+import io.backstay.server.CatalogCopy;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Membership;
+import io.backstay.wire.ServerRpc;
+import io.backstay.wire.UnreachableException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/**
+ * Makes a host that has a catalog node the first host, after the previous one was lost (rule C16).
+ * Only the keys move: the catalog keeps its history, and no server of the lost host starts here. If
+ * the move is interrupted, repeat it.
+ */
+public record FirstHostPromotion(
+    GroupLayout layout, GroupController processes, RecoveryKit kit, Env env) {
+
+  /** Whether this host has a node, and is not the first host. */
+  public static boolean isPossible(GroupLayout layout) throws IOException {
+    return FirstHostTakeover.isPossible(layout) && GroupFile.read(layout).localNode().isPresent();
+  }
+
+  /**
+   * @param files number of files that came from the kit
+   * @param hasLeader false if the catalog still has to be recovered
+   */
+  public record Result(int files, boolean hasLeader) {}
+
+  /**
+   * @throws BackstayException {@code wrong-state} while the first host is running
+   */
+  public Result run(KitKey key, Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
+    GroupFile joined = GroupFile.read(layout);
+    Optional<CatalogCopyFinder.StoredCopy> copy =
+        new CatalogCopyFinder(layout, joined.group()).newestVerified();
+    Membership known =
+        copy.isPresent() ? copy.get().copy().records().membership() : Membership.UNKNOWN;
+    Optional<ServerRecord> other =
+        known
+            .firstHostNode()
+            .or(() -> Optional.of(joined.firstCatalogNode()))
+            .filter(node -> !joined.hasServer(node.name()));
+    if (other.isPresent()) FirstHostTakeover.requireLost(joined.withFirstNode(other.get()));
+
+    List<String> names =
+        kit.files().keySet().stream()
+            .filter(name ->
+                name.startsWith("ca/")
+                    || name.startsWith("operator/") && !name.endsWith(CatalogCopy.FILE))
+            .toList();
+    int files = kit.restore(layout.directory(), names).size();
+    key.write(layout.directory());
+    boolean hasLeader = claim(joined, known.list().map(NodeList::authority));
+
+    GroupFile former = Cbor.jsonMapper().readValue(kit.files().get("group.json"), GroupFile.class);
+    processes.join(
+        joined.asSuccessorOf(
+            former, known.servers().stream().map(ServerRecord::name).collect(Collectors.toSet())),
+        onProgress);
+    try (GroupConnection connection = new GroupConnection(layout, env)) {
+      processes.up(GroupOptions.DEFAULT, connection, onProgress);
+    }
+    return new Result(files, hasLeader);
+  }
+
+  /**
+   * Names this host in the catalog. Of two hosts that try at the same time, one is refused.
+   *
+   * @param lost the node that this host believes to be the first host's
+   * @return false if no leader answers
+   */
+  private boolean claim(GroupFile group, Optional<String> lost)
+      throws IOException, InterruptedException, BackstayException {
+    String own = group.localNode().orElseThrow().name();
+    try (GroupConnection connection = new GroupConnection(layout, env)) {
+      ServerRpc servers = connection.servers(group);
+      servers.catalog();
+      new NodeListEditor(layout, group)
+          .update(
+              servers,
+              list ->
+                  lost.equals(Optional.of(list.authority())) && list.node(own).isPresent()
+                      ? list.nextVersion(list.voters(), own, list.nodes())
+                      : list);
+      ServerRecord first = NodeListEditor.readMembership(servers).firstHostNode().orElseThrow();
+      if (first.name().equals(own)) return true;
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "%s is the first host now".formatted(first.host()))
+              .attempted("make %s the first host".formatted(group.host()))
+              .next("continue there: ssh %s backstay doctor".formatted(first.addressHost())));
+    } catch (UnreachableException e) {
+      return false;
+    }
+  }
+}

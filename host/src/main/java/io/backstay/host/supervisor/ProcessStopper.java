@@ -1,0 +1,69 @@
+package io.backstay.host.supervisor;
+
+import io.backstay.client.status.HostInfo;
+import io.backstay.seam.Env;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Stops processes with SIGTERM and waits for them. Servers are never killed: a storage server that
+ * is still busy is reported and left running (rule K8).
+ */
+record ProcessStopper(ProcessRegistry processes, Env env) {
+  /** Time for a server to bring its operations to a steady state before it exits. */
+  static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
+  /**
+   * Stops the processes one after the other, in this order.
+   *
+   * @return processes that did not exit in time, such as "s0 (pid 4711)"
+   */
+  List<String> stopInOrder(List<String> names, Consumer<String> onProgress)
+      throws InterruptedException {
+    List<String> left = new ArrayList<>();
+    for (String name : names) {
+      for (ProcessIdentity process : processes.findAll(name)) {
+        if (terminate(process)) onProgress.accept(name + " stopped");
+        else if (processes.isStuck(process))
+          left.add(
+              "%s (pid %d): %s; %s"
+                  .formatted(
+                      name,
+                      process.pid(),
+                      HostInfo.LocalProcess.STUCK,
+                      HostInfo.LocalProcess.UNSTICK));
+        else left.add("%s (pid %d)".formatted(name, process.pid()));
+      }
+      processes.clearCrashes(name);
+    }
+    return left;
+  }
+
+  private boolean terminate(ProcessIdentity process) throws InterruptedException {
+    signal(process, ProcessHandle::destroy);
+    return awaitExit(process, STOP_TIMEOUT);
+  }
+
+  /** Sends SIGKILL; used for a hung supervisor and for the processes of a killed demo. */
+  void kill(ProcessIdentity process) throws InterruptedException {
+    signal(process, ProcessHandle::destroyForcibly);
+    awaitExit(process, STOP_TIMEOUT);
+  }
+
+  private void signal(ProcessIdentity process, Consumer<ProcessHandle> send) {
+    if (processes.isAlive(process)) ProcessHandle.of(process.pid()).ifPresent(send);
+  }
+
+  private boolean awaitExit(ProcessIdentity process, Duration timeout) throws InterruptedException {
+    long deadline = env.nanoTime() + timeout.toNanos();
+    while (processes.isAlive(process)) {
+      if (env.nanoTime() - deadline > 0) return false;
+      env.sleep(POLL_INTERVAL);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,130 @@
+package io.backstay.host.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorInfo;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** An empty directory at the old path is not an archive without volumes (rule P1). */
+class ServerDirectoryCheckTest {
+  @TempDir private Path directory;
+  private GroupLayout layout;
+
+  @BeforeEach
+  void make() throws Exception {
+    layout = new GroupLayout(directory);
+    layout.createDirectories();
+  }
+
+  private ServerDirectoryCheck of(String server) {
+    return new ServerDirectoryCheck(layout, server);
+  }
+
+  private Path at(String server, String file) {
+    return layout.serverDirectory(server).resolve(file);
+  }
+
+  @Test
+  void aNewServerStartsAndRestarts() throws Exception {
+    of("a0").claim();
+    of("a0").claim();
+  }
+
+  @Test
+  void aServerWithMissingFilesDoesNotStartUntilTheLossIsAccepted() throws Exception {
+    of("a0").claim();
+    assertThatThrownBy(() -> of("a0").replaceLost()).isInstanceOf(BackstayException.class);
+    Files.delete(at("a0", "identity"));
+    assertThat(of("a0").check().map(ErrorInfo::next))
+        .contains("if the server's files are lost: backstay up --replace a0");
+    Files.delete(layout.serverDirectory("a0"));
+    assertThatThrownBy(() -> of("a0").claim()).isInstanceOf(BackstayException.class);
+    assertThat(layout.serverDirectory("a0")).doesNotExist();
+    of("a0").replaceLost();
+    of("a0").claim();
+  }
+
+  @Test
+  void anotherServersDiskIsDetected() throws Exception {
+    of("a0").claim();
+    of("a1").claim();
+    Files.copy(at("a1", "identity"), at("a0", "identity"), StandardCopyOption.REPLACE_EXISTING);
+    assertThat(of("a0").check().orElseThrow().found()).startsWith("a1 with uuid");
+  }
+
+  /** For example, somebody copied the directory of the surviving archive. */
+  @Test
+  void theFilesOfAnotherServerAreKeptWhenALostOneIsReplaced() throws Exception {
+    of("a0").claim();
+    of("a1").claim();
+    Files.writeString(at("a1", "precious"), "data");
+    Files.delete(at("a0", "identity"));
+    Files.delete(layout.serverDirectory("a0"));
+    Files.move(layout.serverDirectory("a1"), layout.serverDirectory("a0"));
+    Path aside = of("a0").replaceLost().orElseThrow();
+    assertThat(aside.resolve("precious")).hasContent("data");
+    of("a0").claim();
+    assertThat(at("a0", "precious")).doesNotExist();
+  }
+
+  /** Otherwise, the points on the recovered disk would be lost a second time. */
+  @ParameterizedTest
+  @CsvSource({"archive, true", "storage, false"})
+  void anArchiveResumesWithARecoveredDiskButAStorageDoesNot(String role, boolean continues)
+      throws Exception {
+    of("a0").claim();
+    Files.createDirectories(at("a0", role + "/volumes/vol0"));
+    Path former = layout.serverDirectory("a0").resolveSibling("former");
+    Path later = layout.serverDirectory("a0").resolveSibling("later");
+    Files.move(layout.serverDirectory("a0"), former);
+    of("a0").replaceLost();
+    of("a0").claim();
+    Files.createDirectories(at("a0", role));
+    Files.move(layout.serverDirectory("a0"), later);
+    Files.move(former, layout.serverDirectory("a0"));
+    assertThat(of("a0").check().isEmpty()).isEqualTo(continues);
+    if (!continues) return;
+    of("a0").claim();
+    Files.move(layout.serverDirectory("a0"), former);
+    Files.move(later, layout.serverDirectory("a0"));
+    assertThat(of("a0").check()).as("the later one, too").isEmpty();
+  }
+
+  /** After a crash, a file may be empty or contain garbage. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "\0\0\0\0", "{\"name\":\"a0\"", "null", "{}"})
+  void aDamagedIdentityIsRewrittenFromTheOtherCopy(String damaged) throws Exception {
+    of("a0").claim();
+    Files.createDirectories(at("a0", "archive"));
+    String identity = Files.readString(at("a0", "identity"));
+    Path outside = layout.configFile("a0").resolveSibling("a0.identity");
+    for (Path file : List.of(at("a0", "identity"), outside)) {
+      Files.writeString(file, damaged);
+      of("a0").claim();
+      assertThat(file).hasContent(identity);
+    }
+  }
+
+  @Test
+  void filesCreatedAtEachStartDoNotProveThatTheDiskIsPresent() throws Exception {
+    of("a0").claim();
+    Files.delete(at("a0", "identity"));
+    for (String name : List.of("process.lock", "catalog-copy", "reserved-space", "recovery.kit"))
+      Files.writeString(at("a0", name), "x");
+    Files.createDirectories(at("a0", "archive/volumes"));
+    assertThat(of("a0").check()).isPresent();
+    Files.createDirectories(at("a0", "archive/volumes/vol0"));
+    assertThat(of("a0").check()).isEmpty();
+  }
+}

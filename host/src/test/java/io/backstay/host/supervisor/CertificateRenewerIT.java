@@ -1,0 +1,123 @@
+package io.backstay.host.supervisor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.authority.Pem;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.OperatorCredentials;
+import io.backstay.pki.FixedTime;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class CertificateRenewerIT {
+  private static final Instant MADE = Instant.parse("2026-11-21T08:00:00Z");
+
+  @TempDir Path directory;
+  private final Clock clock = new Clock();
+  private GroupLayout layout;
+  private CertificateRenewer renewal;
+
+  /** A clock that only the test advances. */
+  private static final class Clock extends ForwardingEnv {
+    private Instant now = MADE;
+
+    Clock() {
+      super(Env.system());
+    }
+
+    void pass(Duration duration) {
+      now = now.plus(duration);
+    }
+
+    @Override
+    public Instant now() {
+      return now;
+    }
+
+    @Override
+    public long nanoTime() {
+      return Duration.between(MADE, now).toNanos();
+    }
+
+    @Override
+    public void sleep(Duration duration) {
+      pass(duration);
+    }
+  }
+
+  @BeforeEach
+  void makeGroup() throws Exception {
+    layout = new GroupLayout(directory.resolve("group"));
+    GroupFile group =
+        new GroupSetup(layout, new FixedTime(MADE), port -> true).create(GroupOptions.DEFAULT);
+    renewal = new CertificateRenewer(layout, group, clock);
+  }
+
+  private Instant end(Path certificate) throws Exception {
+    return Pem.parseCertificate(Files.readAllBytes(certificate), "" + certificate)
+        .getNotAfter()
+        .toInstant();
+  }
+
+  private Instant endOfStorage() throws Exception {
+    return end(layout.certificatesDirectory().resolve("s0.crt"));
+  }
+
+  @Test
+  @Tag("system")
+  void everyCertificateIsRenewedADayAfterHalfItsLifetime() throws Exception {
+    Instant first = endOfStorage();
+    for (int day = 0; day < 182; day++) {
+      renewal.renewIfDue();
+      clock.pass(Duration.ofDays(1));
+    }
+    assertThat(endOfStorage()).isEqualTo(first);
+    clock.pass(Duration.ofDays(1));
+    renewal.renewIfDue();
+
+    Instant renewed = MADE.atOffset(ZoneOffset.UTC).plusDays(183).plusYears(1).toInstant();
+    assertThat(endOfStorage()).as("rule K5").isEqualTo(renewed);
+    OperatorCredentials operator = OperatorCredentials.of(layout);
+    assertThat(end(operator.certificate())).isEqualTo(renewed);
+    assertThat(end(operator.signing().certificate())).isEqualTo(renewed);
+    assertThat(end(layout.certificatesDirectory().resolve("c0-signing.crt"))).isEqualTo(renewed);
+  }
+
+  @Test
+  void renewalIsPostponedWhileTheGroupIsBeingChanged() throws Exception {
+    clock.pass(Duration.ofDays(200));
+    Instant before = endOfStorage();
+    try (DirectoryLock change = DirectoryLock.tryAcquire(layout.changeLock()).orElseThrow()) {
+      renewal.renewIfDue();
+      assertThat(endOfStorage()).isEqualTo(before);
+    }
+    renewal.renewIfDue();
+    assertThat(endOfStorage()).isAfter(before);
+  }
+
+  @Test
+  void aFailedRenewalIsRetriedSoon() throws Exception {
+    clock.pass(Duration.ofDays(200));
+    Path key = layout.caDirectory().resolve("ca.key");
+    byte[] kept = Files.readAllBytes(key);
+    Files.delete(key);
+    renewal.renewIfDue();
+    Files.write(key, kept);
+    Instant before = endOfStorage();
+    clock.pass(CertificateRenewer.RETRY_DELAY);
+    renewal.renewIfDue();
+    assertThat(endOfStorage()).isAfter(before);
+  }
+}

@@ -1,0 +1,72 @@
+package io.backstay.device;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
+
+/** Atomically replaces small files. By default, only their owner can read them. */
+public final class AtomicFiles {
+  private static final Set<StandardOpenOption> NEW =
+      Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+  private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+  private static final int BYTES_MAX = 64 << 20;
+
+  private AtomicFiles() {}
+
+  /**
+   * Reads a file of at most 64 MiB in a directory that may belong to another user. Fails on a link,
+   * which could point to one of root's secrets, and on a named pipe, which would block.
+   */
+  public static byte[] read(Path file) throws IOException {
+    return PathHandle.read(file, BYTES_MAX);
+  }
+
+  /**
+   * Each process uses its own temporary name. A process that is killed leaves its temporary file
+   * behind, and in a directory with the sticky bit, other users cannot delete that file to reuse
+   * the name.
+   */
+  private static String temporaryName(Path file) {
+    return file.getFileName() + ".tmp" + ProcessHandle.current().pid();
+  }
+
+  private static void write(FileChannel channel, byte[] content) throws IOException {
+    ByteBuffer rest = ByteBuffer.wrap(content);
+    while (rest.hasRemaining()) channel.write(rest);
+    channel.force(true);
+  }
+
+  /**
+   * Replaces the file atomically: after a crash, it has either the old or the new content. Writes a
+   * temporary file, fsyncs it, renames it and fsyncs the directory.
+   */
+  public static void replace(Path file, byte[] content) throws IOException {
+    replace(file, content, OWNER_ONLY.value());
+  }
+
+  /** Like {@link #replace(Path, byte[])}, but the new file gets the given permissions. */
+  public static void replace(Path file, byte[] content, Set<PosixFilePermission> mode)
+      throws IOException {
+    Path fresh = file.resolveSibling(temporaryName(file));
+    Files.deleteIfExists(fresh); // an existing file could be another user's link
+    try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+      // chmod follows symbolic links, so it is used only when the file needs other permissions.
+      if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
+      write(channel, content);
+    }
+    Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
+    try (FileChannel directory = FileChannel.open(file.toAbsolutePath().getParent())) {
+      directory.force(true);
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package io.backstay.archive;
+
+import io.backstay.archive.bucket.BucketRegistry;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.repair.MetadataRebuilder;
+import io.backstay.archive.retention.VolumeTrash;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted (rule
+ * U13). If its metadata was lost, its existing images are reused.
+ */
+record AddVolumeWork(
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    VolumeTrash deleted,
+    BucketRegistry buckets)
+    implements OperationTask<ArchiveVolume, Work.AddVolume> {
+  private static final Logger LOG = LoggerFactory.getLogger(AddVolumeWork.class);
+
+  static boolean isSame(ArchiveVolume before, Work.AddVolume add) {
+    return before.signed().isPresent()
+        && before.signed().get().content().equals(add.record().content());
+  }
+
+  @Override
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.AddVolume add)
+      throws BackstayException {
+    VolumeRecord record = context.recordVerifier().verify(add.record());
+    String server = context.config().name();
+    if (record.volume().equals(start.volume()) && record.allArchives().contains(server))
+      return before;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.BAD_INPUT, "the record is for a different volume or archive")
+            .attempted("add %s on %s".formatted(start.volume(), server))
+            .found("a record for %s on %s".formatted(record.volume(), record.allArchives())));
+  }
+
+  @Override
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.AddVolume add)
+      throws BackstayException, IOException {
+    VolumeRecord record = context.recordVerifier().verify(add.record());
+    if (store.get(operation.volume()).state() == ArchiveVolume.State.CLEAR)
+      deleted.undelete(add.record(), record);
+    Optional<ArchiveVolume> found =
+        rebuildMetadata(store.get(operation.volume()), add.record(), record);
+    // A bucket may still have points that this archive has lost, and their gids must not be issued
+    // again. Each of them is below the epoch, because each backup took an epoch of its own.
+    long firstGid = buckets.isEmpty() ? 0 : operation.entry().epoch() - 1;
+    return new Completion<>(
+        new WorkResult.VolumeAdded(record.sizeBytes()),
+        before ->
+            isSame(before, add)
+                ? before
+                : found
+                    .map(rebuilt -> rebuilt.withLedger(before.ledger()))
+                    .orElseGet(
+                        () -> before.asSyncReady(add.record(), record).withMinNextGid(firstGid)));
+  }
+
+  /** Finds the files of a volume that lost its metadata (rule X9). A new volume has none. */
+  private Optional<ArchiveVolume> rebuildMetadata(
+      ArchiveVolume volume, SignedContent signed, VolumeRecord record) throws IOException {
+    if (!volume.isNew()) return Optional.empty();
+    MetadataRebuilder.Result result =
+        MetadataRebuilder.rebuild(
+            store.directory(record.volume()),
+            store.cacheDirectory(record.volume()),
+            signed,
+            record);
+    for (String left : result.skipped()) LOG.warn("{}: not used: {}", record.volume(), left);
+    if (result.metadata().images().isEmpty()) return Optional.empty();
+    LOG.warn(
+        "{}: the volume's metadata was lost and has been rebuilt from {} images and their diffs",
+        record.volume(),
+        result.metadata().images().size());
+    return Optional.of(result.metadata());
+  }
+}

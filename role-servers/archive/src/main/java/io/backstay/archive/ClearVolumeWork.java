@@ -1,0 +1,82 @@
+package io.backstay.archive;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.retention.RemovalValidator;
+import io.backstay.archive.retention.VolumeTrash;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Names;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.DeletionMarker;
+import io.backstay.volume.GrantRedeemer;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import io.backstay.wire.VolumeInUseCheck;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Removes a volume and all its points from this archive. The points stay recoverable for a few days
+ * (rule U13). If the volume is already quarantined, its points are deleted permanently.
+ */
+record ClearVolumeWork(
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points,
+    RemovalValidator validator,
+    VolumeTrash deleted)
+    implements OperationTask<ArchiveVolume, Work.ClearVolume> {
+  @Override
+  public ArchiveVolume admit(
+      ArchiveVolume before, Command.StartOperation start, Work.ClearVolume clear)
+      throws BackstayException {
+    validator.requireNotHeld(RemovalValidator.withoutReplicaHolds(before), start, gid -> true);
+    deleted.requirePurgeable(before);
+    return before.images().isEmpty()
+        ? before
+        : new GrantRedeemer(context).redeem(before, start, clear);
+  }
+
+  @Override
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.ClearVolume clear)
+      throws BackstayException, IOException, InterruptedException {
+    ArchiveVolume volume = store.get(operation.volume());
+    // Check again: clients may have connected while this operation was waiting to run.
+    if (!volume.images().isEmpty() && !Names.isQuarantined(volume.volume()))
+      for (String storage : volume.record().get().storages())
+        VolumeInUseCheck.requireUnused(context.servers(), storage, volume.volume());
+    boolean isPermanent = volume.images().isEmpty() || Names.isQuarantined(volume.volume());
+    Optional<ArchiveVolume> trashed =
+        isPermanent
+            ? deleted.trashedBy(operation.operationId())
+            : Optional.of(deleted.moveToTrash(volume.volume(), operation.operationId()));
+    return new Completion<>(
+        result(trashed.orElse(volume), trashed),
+        before -> {
+          validator.requireStillNotHeld(RemovalValidator.withoutReplicaHolds(before), gid -> true);
+          return before.clear();
+        },
+        () -> {
+          diffStores.cleanUp(operation.volume());
+          deleted.reclaimSpace();
+        });
+  }
+
+  private WorkResult.VolumeCleared result(ArchiveVolume volume, Optional<ArchiveVolume> trashed)
+      throws IOException {
+    long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
+    long diffs = diffStores.diffStore(volume.volume()).all().bytes();
+    return new WorkResult.VolumeCleared(
+        points.restorablePoints(volume).points().size(),
+        images + diffs,
+        Optional.empty(),
+        trashed.flatMap(ArchiveVolume::deletion).map(DeletionMarker::until));
+  }
+}

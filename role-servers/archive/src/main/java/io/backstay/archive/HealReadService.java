@@ -1,0 +1,106 @@
+package io.backstay.archive;
+
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.Point;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Message.ImageChunk;
+import io.backstay.wire.Payload;
+import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.StoredBlocks;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads intact blocks so that another archive can repair its damaged copies (rule P19). */
+record HealReadService(
+    VolumeMetadataStore<ArchiveVolume> store, DiffStoreRegistry diffStores, PointResolver points) {
+  private static final Bytes NONE = Bytes.of(new byte[0]);
+
+  private interface BlockReader {
+    /** Fills the buffer with checksum-verified data, or throws. */
+    void read(long offset, ByteBuffer into) throws IOException;
+  }
+
+  StoredBlocks read(ReadBlocks wanted) throws BackstayException, IOException {
+    ArchiveVolume volume = store.get(wanted.volume());
+    if (volume.record().isEmpty())
+      throw new BackstayException(
+          ErrorCode.UNKNOWN_VOLUME,
+          "volume %s is not stored on this archive".formatted(wanted.volume()));
+    return wanted.diff().isPresent()
+        ? readDiff(wanted, wanted.diff().get())
+        : readPoint(volume, wanted);
+  }
+
+  private StoredBlocks readDiff(ReadBlocks wanted, String sidecarName) throws IOException {
+    DiffStore diffs = diffStores.diffStore(wanted.volume());
+    Optional<StoredDiff> kept =
+        diffs.all().touching(wanted.gid(), wanted.gid()).stream()
+            .filter(one ->
+                DiffSidecar.fileNameOf(one.session().number(), one.diff()).equals(sidecarName))
+            .findFirst();
+    Optional<DiffStore.Pin> pinned = kept.flatMap(one -> diffs.pin(List.of(one)));
+    if (pinned.isEmpty()) return none(wanted);
+    try (DiffStore.Pin pin = pinned.get();
+        BlockDevice device = pin.open(kept.get())) {
+      return new StoredBlocks(blocks(wanted, device.sizeBytes(), device::read), 0);
+    }
+  }
+
+  /** If this archive no longer has the wanted point, a later point may contain the same block. */
+  private StoredBlocks readPoint(ArchiveVolume volume, ReadBlocks wanted)
+      throws BackstayException, IOException {
+    List<Point> there = points.restorablePoints(volume).between(wanted.gid(), Long.MAX_VALUE);
+    if (there.isEmpty()) return none(wanted);
+    try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
+      return new StoredBlocks(
+          blocks(wanted, image.sizeBytes(), image::readBlock), zeroesUpTo(wanted, image));
+    }
+  }
+
+  private static long zeroesUpTo(ReadBlocks wanted, PointImage image) {
+    if (wanted.offsets().isEmpty()) return 0;
+    long end = wanted.offsets().getLast() + Payload.CHECKSUM_BLOCK;
+    if (end % ImageChunk.RANGE_BYTES != 0 || end >= image.sizeBytes()) return 0;
+    try {
+      return image.nextData(end);
+    } catch (IOException e) {
+      return 0;
+    }
+  }
+
+  private static StoredBlocks none(ReadBlocks wanted) {
+    return new StoredBlocks(wanted.offsets().stream().map(_ -> NONE).toList(), 0);
+  }
+
+  private static List<Bytes> blocks(ReadBlocks wanted, long sizeBytes, BlockReader from) {
+    List<Bytes> all = new ArrayList<>();
+    ByteBuffer buffer = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
+    for (long offset : wanted.offsets()) {
+      int length = Math.clamp(sizeBytes - offset, 0, Payload.CHECKSUM_BLOCK);
+      byte[] bytes = new byte[length];
+      try {
+        if (length > 0) from.read(offset, buffer.clear().limit(length));
+        buffer.clear().get(bytes);
+        all.add(Bytes.of(bytes));
+      } catch (IOException e) {
+        // The block is damaged here, too.
+        all.add(NONE);
+      }
+    }
+    return all;
+  }
+}

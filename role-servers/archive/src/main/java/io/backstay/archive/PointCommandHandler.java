@@ -1,0 +1,288 @@
+package io.backstay.archive;
+
+import io.backstay.archive.diffs.DiffList;
+import io.backstay.archive.diffs.ExcludedDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.points.TimelineBuilder;
+import io.backstay.archive.retention.RetentionLocker;
+import io.backstay.chain.Diff;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Hold;
+import io.backstay.model.LogSession;
+import io.backstay.model.Names;
+import io.backstay.model.Point;
+import io.backstay.model.Role;
+import io.backstay.model.VolumeRecord;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.DeletionMarker;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+record PointCommandHandler(
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points) {
+  private static final Logger LOG = LoggerFactory.getLogger(PointCommandHandler.class);
+
+  /** Longer than any operation takes. */
+  private static final Duration HOLD_MAX = Duration.ofDays(30);
+
+  /** A run renews its hold daily. */
+  private static final Duration HOLD_OF_RUN_MAX = Duration.ofDays(2);
+
+  /** More points than users would restore, verify or copy at the same time. */
+  static final int HELD_POINTS_MAX = 64;
+
+  /** Maximum number of deleted points per volume in one reply. */
+  private static final int DELETED_MAX = 100;
+
+  Reply.Points list(Command.ListPoints list) throws BackstayException, IOException {
+    ArchiveVolume volume = requireVolume(list.volume());
+    points.checkFilesIfDue(list.volume());
+    RestorablePoints restorables = points.restorablePoints(volume);
+    int count = restorables.points().size();
+    Reply.Points page =
+        list.around().isPresent()
+            ? new Reply.Points(
+                restorables.candidatesAround(list.around().get(), Command.ListPoints.POINTS_MAX),
+                false)
+            : list.selectPage(restorables.between(list.fromGid(), list.toGid()), count);
+    return new Reply.Points(
+        new RetentionLocker(context, points).annotatePoints(volume, page.points()),
+        page.more(),
+        Optional.of(count));
+  }
+
+  Reply.PointTimeline summarize(Command.SummarizePoints sum) throws BackstayException, IOException {
+    ArchiveVolume volume = requireVolume(sum.volume());
+    points.checkFilesIfDue(sum.volume());
+    return new Reply.PointTimeline(
+        timelines().build(new RetentionLocker(context, points).applyLocks(volume), sum));
+  }
+
+  Reply.PointOutlines outline(Command.OutlinePoints outline) {
+    Map<String, String> outlines = new TreeMap<>();
+    for (ArchiveVolume volume : store.all()) {
+      if (volume.record().isEmpty() || Names.isQuarantined(volume.volume())) continue;
+      try {
+        outlines.put(volume.volume(), timelines().outline(volume, outline));
+      } catch (IOException | UncheckedIOException e) {
+        logListFailure(volume, e);
+      }
+    }
+    return new Reply.PointOutlines(outlines);
+  }
+
+  private TimelineBuilder timelines() {
+    return new TimelineBuilder(context.config().name(), points, context.env().now());
+  }
+
+  private ArchiveVolume requireVolume(String volume) throws BackstayException {
+    ArchiveVolume found = store.get(volume);
+    if (found.record().isPresent()) return found;
+    throw new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no volume " + volume + " is kept here");
+  }
+
+  /** The hold is durable when this returns (rule X10). */
+  void takeHold(Command.TakeHold hold, Role holder) throws BackstayException, IOException {
+    // Cap the duration so that a hold cannot fill the disk. Longer holds must be renewed.
+    Duration max = holder == Role.WORKER ? HOLD_OF_RUN_MAX : HOLD_MAX;
+    Duration keep = hold.keep().compareTo(max) > 0 ? max : hold.keep();
+    store.change(
+        hold.volume(),
+        before -> {
+          requireValidHolder(before, hold.operation());
+          RestorablePoints restorables = points.restorablePoints(before);
+          restorables.require(hold.gid(), "hold a point");
+          ArchiveVolume now =
+              before.withoutHolds(one -> context.holdClock().isExpired(one.expiry()));
+          // The newest point is always kept.
+          if (restorables.newest().orElseThrow().gid() != hold.gid())
+            requireHoldQuota(now, hold.gid());
+          return now.withHold(
+              new Hold(hold.operation(), hold.gid(), context.holdClock().now().plus(keep)));
+        });
+  }
+
+  /**
+   * Limits the number of held points, so that a compromised worker cannot fill the disk by holding
+   * them all (rule U9).
+   */
+  static void requireHoldQuota(ArchiveVolume volume, long gid) throws BackstayException {
+    Set<Long> held =
+        volume.holds().stream()
+            .filter(one -> !one.isLock() && !one.isReplicaHoldId())
+            .map(Hold::gid)
+            .collect(Collectors.toSet());
+    if (held.size() < HELD_POINTS_MAX || held.contains(gid)) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.HELD, "too many of the volume's points are in use")
+            .attempted("hold point %d of %s".formatted(gid, volume.volume()))
+            .found("runs and exports already hold the maximum of %d points".formatted(held.size()))
+            .next(
+                "retry after one of the runs finishes (see 'backstay run list --open');"
+                    + " leftover holds expire after 2 days"));
+  }
+
+  /**
+   * Validates the holder: only retention may lock points, and each replica gets one hold. Otherwise
+   * a group member could hold every point and prevent space from being freed (rule U9).
+   */
+  private static void requireValidHolder(ArchiveVolume volume, String holder)
+      throws BackstayException {
+    List<String> copies = volume.record().map(VolumeRecord::allArchives).orElse(List.of());
+    boolean isValid =
+        Hold.isReplicaHoldId(holder)
+            ? copies.stream().map(Hold::replicaHoldId).anyMatch(holder::equals)
+            : !Hold.isLockId(holder);
+    if (isValid) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "a point may not be held for this purpose")
+            .attempted("hold a point of %s for %s".formatted(volume.volume(), holder))
+            .found("the volume record lists the archives " + copies));
+  }
+
+  /** Sets whether a point survives merges. The setting is durable when this returns. */
+  void setKept(Command.KeepSnapshot keep) throws BackstayException, IOException {
+    RestorablePoints restorables = points.restorablePoints(requireVolume(keep.volume()));
+    restorables.require(keep.gid(), "keep a snapshot");
+    if (diffStores.diffStore(keep.volume()).setKept(keep.gid(), keep.kept())) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.NEWEST_POINT, "there is no diff after this point yet")
+            .attempted(
+                "change whether point %d of %s is kept during merges"
+                    .formatted(keep.gid(), keep.volume()))
+            .found("it is the newest point, which a merge never removes")
+            .next("retry after the next diff arrives"));
+  }
+
+  private static void logListFailure(ArchiveVolume volume, Exception reason) {
+    if (!(reason instanceof DiffStoreRegistry.StillOpeningException))
+      LOG.warn("{}: cannot list restore points right now: {}", volume.volume(), reason.toString());
+  }
+
+  Optional<Point> newest(ArchiveVolume volume) {
+    try {
+      return points.restorablePoints(volume).newest();
+    } catch (IOException e) {
+      logListFailure(volume, e);
+      return Optional.empty();
+    }
+  }
+
+  /** Size of all images and diffs, including a partial image. Empty if the volume was cleared. */
+  Optional<Long> storedBytes(ArchiveVolume volume) {
+    if (volume.state() == ArchiveVolume.State.CLEAR) return Optional.empty();
+    long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
+    long incoming = volume.partial().map(PartialImage::storedBytes).orElse(0L);
+    try {
+      return Optional.of(images + incoming + diffStores.diffStore(volume.volume()).all().bytes());
+    } catch (IOException e) {
+      logListFailure(volume, e);
+      return Optional.empty();
+    }
+  }
+
+  /** Lists what can be undeleted (rule U13): the volume, or its deleted points, newest first. */
+  List<Reply.DeletedItem> listDeleted(ArchiveVolume volume) {
+    if (volume.isDeleted()) {
+      DeletionMarker deletion = volume.deletion().orElseThrow();
+      return List.of(
+          new Reply.DeletedItem(
+              Optional.empty(),
+              deletion.at(),
+              deletion.until(),
+              newest(volume).map(Point::time),
+              storedBytes(volume)));
+    }
+    if (volume.deletedPoints().isEmpty()) return List.of();
+    try {
+      RestorablePoints restorables = points.restorablePoints(volume);
+      return volume.deletedPoints().keySet().stream()
+          .sorted(Comparator.reverseOrder())
+          .flatMap(gid -> restorables.find(gid).stream())
+          .limit(DELETED_MAX)
+          .map(point -> listDeleted(point, volume.deletedPoints().get(point.gid())))
+          .toList();
+    } catch (IOException | UncheckedIOException e) {
+      logListFailure(volume, e);
+      return List.of();
+    }
+  }
+
+  private static Reply.DeletedItem listDeleted(Point point, DeletionMarker deletion) {
+    return new Reply.DeletedItem(
+        Optional.of(point.gid()),
+        deletion.at(),
+        deletion.until(),
+        Optional.of(point.time()),
+        Optional.of(point.storedBytes()));
+  }
+
+  /** Describes a logged volume's diffs and reports missing or damaged ones. */
+  Optional<Reply.ChainInfo> chainInfo(ArchiveVolume volume) {
+    boolean logged =
+        volume.sessions().current().isPresent() || !volume.sessions().pending().isEmpty();
+    if (!logged) return Optional.empty();
+    try {
+      RestorablePoints restorables = points.restorablePoints(volume);
+      DiffList diffs = diffStores.diffStore(volume.volume()).all();
+      OptionalLong latest = restorables.latestGid();
+      return Optional.of(
+          new Reply.ChainInfo(
+              restorables.session().map(LogSession::number),
+              volume.sessions().pending().stream().map(LogSession::number).toList(),
+              diffs.size(),
+              diffs.bytes(),
+              latest.isPresent() ? Optional.of(latest.getAsLong()) : Optional.empty(),
+              restorables.newest().map(Point::unchangedUntil),
+              describeMissing(volume, restorables.session(), diffs, latest),
+              volume.partial().isPresent()));
+    } catch (IOException | UncheckedIOException e) {
+      logListFailure(volume, e);
+      return Optional.empty();
+    }
+  }
+
+  private Optional<String> describeMissing(
+      ArchiveVolume volume, Optional<LogSession> followed, DiffList diffs, OptionalLong latest)
+      throws IOException {
+    List<String> missing = new ArrayList<>();
+    List<ExcludedDiff> excluded = points.missingDiffs(volume.volume());
+    if (!excluded.isEmpty()) missing.add(ExcludedDiff.describe(excluded, Diff::fileName));
+    if (followed.isPresent() && latest.isPresent()) {
+      diffs
+          .filterSpans(storedDiff -> storedDiff.session().uuid().equals(followed.get().uuid()))
+          .within(latest.getAsLong() + 1, Long.MAX_VALUE)
+          .spans()
+          .stream()
+          .mapToLong(span -> span.getFirst().fromGid())
+          .min()
+          .ifPresent(begin ->
+              missing.add("no diff from gid %d to gid %d".formatted(latest.getAsLong(), begin)));
+    }
+    return missing.isEmpty() ? Optional.empty() : Optional.of(String.join("; ", missing));
+  }
+}

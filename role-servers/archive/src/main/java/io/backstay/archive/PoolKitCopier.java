@@ -1,0 +1,119 @@
+package io.backstay.archive;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.seam.PeriodicTask;
+import io.backstay.seam.PoolMounts;
+import io.backstay.server.CatalogCopy;
+import io.backstay.server.ServerProcess;
+import io.backstay.wire.PoolInfo;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies an archive's recovery kit and its copy of the catalog to each disk of its pool, as plain
+ * files. The disks and the passphrase are then enough to restore the group on another machine (rule
+ * Q15).
+ */
+public final class PoolKitCopier {
+  private static final Logger LOG = LoggerFactory.getLogger(PoolKitCopier.class);
+  private static final Duration UPDATE_INTERVAL = Duration.ofSeconds(5);
+
+  private static final Set<PoolInfo.DiskState> IN_USE =
+      EnumSet.of(
+          PoolInfo.DiskState.HEALTHY, PoolInfo.DiskState.SUSPECT, PoolInfo.DiskState.REBUILDING);
+
+  /** The kit is not renewed when only the catalog changes, so it lacks the newest volumes. */
+  private static final List<String> FILES = List.of(ServerProcess.KIT_FILE, CatalogCopy.FILE);
+
+  private record Copy(String disk, String file) {}
+
+  private final Directory server;
+  private final Supplier<Optional<PoolInfo>> pool;
+  private final PoolMounts mounts;
+  private final Env env;
+
+  /** What each disk in use is known to have, so that idle disks are left alone. */
+  private final Map<Copy, byte[]> copied = new ConcurrentHashMap<>();
+
+  /** Each disk is written by a thread of its own, so one that hangs does not hold up the others. */
+  private final Set<String> busy = ConcurrentHashMap.newKeySet();
+
+  /**
+   * @param server the directory that receives the group's newest kit
+   */
+  public PoolKitCopier(
+      Directory server, Supplier<Optional<PoolInfo>> pool, PoolMounts mounts, Env env) {
+    this.server = server;
+    this.pool = pool;
+    this.mounts = mounts;
+    this.env = env;
+  }
+
+  /** Keeps the copies up to date until the process ends. */
+  public void start() {
+    new PeriodicTask(
+            env,
+            "copy the recovery kit to the disks",
+            UPDATE_INTERVAL,
+            () -> pool.get().ifPresent(this::update))
+        .startOnPlatformThread();
+  }
+
+  void update(PoolInfo info) {
+    if (info.state() == PoolInfo.State.UNAVAILABLE) return;
+    List<String> disks =
+        info.disks().stream()
+            .filter(disk -> IN_USE.contains(disk.state()))
+            .map(PoolInfo.Disk::path)
+            .toList();
+    copied.keySet().removeIf(copy -> !disks.contains(copy.disk()));
+    Map<String, byte[]> files = new HashMap<>();
+    for (String file : FILES) {
+      try {
+        if (server.exists(file)) files.put(file, server.read(file));
+      } catch (IOException e) {
+        LOG.debug("{} could not be read: {}", file, e.toString());
+      }
+    }
+    for (String disk : disks) {
+      Map<String, byte[]> changed = new HashMap<>(files);
+      changed
+          .keySet()
+          .removeIf(file -> Arrays.equals(files.get(file), copied.get(new Copy(disk, file))));
+      if (!changed.isEmpty() && busy.add(disk))
+        env.forkPlatform("kit to " + disk, () -> update(disk, changed));
+    }
+  }
+
+  private void update(String disk, Map<String, byte[]> files) {
+    try {
+      files.forEach((file, content) -> write(new Copy(disk, file), content));
+    } finally {
+      busy.remove(disk);
+    }
+  }
+
+  private void write(Copy copy, byte[] content) {
+    try {
+      mounts
+          .open(copy.disk())
+          .orElseThrow(() -> new IOException("the pool's directory is gone"))
+          .writeAtomically(copy.file(), content);
+      copied.put(copy, content);
+    } catch (IOException e) {
+      LOG.debug("{} was not copied to {}: {}", copy.file(), copy.disk(), e.toString());
+    }
+  }
+}

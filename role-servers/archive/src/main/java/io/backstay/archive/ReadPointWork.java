@@ -1,0 +1,60 @@
+package io.backstay.archive;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Hold;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.util.function.ToLongFunction;
+
+/**
+ * Reads a point. The point is protected by a hold from the time the ledger entry is written until
+ * the operation finishes (rule X10).
+ *
+ * @param gid the point to read
+ */
+record ReadPointWork<W extends Work>(
+    ServerContext context, PointResolver points, ToLongFunction<W> gid, ReadAction<W> action)
+    implements OperationTask<ArchiveVolume, W> {
+
+  interface ReadAction<W> {
+    WorkResult read(RunningOperation operation, PointImage image, W work)
+        throws BackstayException, IOException, InterruptedException;
+  }
+
+  /** The hold is durable before the first read. */
+  @Override
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
+      throws BackstayException, IOException {
+    long wanted = gid.applyAsLong(work);
+    points.restorablePoints(before).require(wanted, work.kind().externalName());
+    return before.withHold(
+        new Hold(
+            start.operation(),
+            wanted,
+            context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
+  }
+
+  @Override
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, W work)
+      throws BackstayException, IOException, InterruptedException {
+    try (PointImage image = points.open(operation.volume(), gid.applyAsLong(work))) {
+      WorkResult result = action.read(operation, image, work);
+      return new Completion<>(result, before -> before.withoutHold(operation.operationId()));
+    }
+  }
+
+  @Override
+  public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, W work) {
+    return before.withoutHold(entry.operation());
+  }
+}

@@ -1,0 +1,87 @@
+package io.backstay.archive;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.retention.VolumeTrash;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Work;
+import io.backstay.seam.PeriodicTask;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationExecutor;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes the volumes and points that an operator deleted 7 days ago (rule U13). Points are removed
+ * by an ordinary {@link Work.Retain}, so removal never overlaps other changes to the volume. No
+ * schedule is needed.
+ */
+final class TrashPurger {
+  private static final Logger LOG = LoggerFactory.getLogger(TrashPurger.class);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMinutes(1);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeTrash volumes;
+  private final OperationExecutor<ArchiveVolume> operations;
+  private final PeriodicTask task;
+
+  TrashPurger(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeTrash volumes,
+      OperationExecutor<ArchiveVolume> operations) {
+    this.context = context;
+    this.store = store;
+    this.volumes = volumes;
+    this.operations = operations;
+    this.task =
+        new PeriodicTask(context.env(), "purge deleted data", POLL_INTERVAL, this::purge)
+            .longRunning();
+  }
+
+  void start() {
+    task.start();
+  }
+
+  void stop() {
+    task.stop();
+  }
+
+  private void purge() throws InterruptedException {
+    // Ask the catalog first: a volume may have been undeleted while this archive was offline.
+    Optional<CatalogView> view = catalog();
+    if (view.isEmpty()) return;
+    volumes.purgeExpired(view.get());
+    for (ArchiveVolume volume : store.all()) if (isDue(volume)) startRetention(volume.volume());
+  }
+
+  private Optional<CatalogView> catalog() throws InterruptedException {
+    try {
+      return Optional.of(context.servers().catalog()).filter(view -> !view.isCopy());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private boolean isDue(ArchiveVolume volume) {
+    return !volume.isDeleted()
+        && volume.deletedPoints().values().stream()
+            .anyMatch(deletion -> context.holdClock().isExpired(deletion.until()));
+  }
+
+  private void startRetention(String volume) throws InterruptedException {
+    String operation = "deleted-points-%d/retain".formatted(context.env().now().toEpochMilli());
+    try {
+      operations.start(new Command.StartOperation(operation, volume, 0, new Work.Retain()));
+    } catch (BackstayException | IOException e) {
+      LOG.info("{}: deleted points will be purged later: {}", volume, e.getMessage());
+    }
+  }
+}

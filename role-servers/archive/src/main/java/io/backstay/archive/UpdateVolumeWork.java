@@ -1,0 +1,41 @@
+package io.backstay.archive;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.model.BackstayException;
+import io.backstay.model.SizeChange;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.wire.Command;
+import java.util.function.Function;
+
+/**
+ * Applies a newer record to a volume. If the volume was resized, the archive now accepts images of
+ * the new size. Existing points keep their size (rule L9).
+ *
+ * @param result creates the result of the operation
+ */
+record UpdateVolumeWork<W extends Work.RecordUpdate>(
+    ServerContext context, Function<VolumeRecord, WorkResult> result)
+    implements OperationTask<ArchiveVolume, W> {
+  @Override
+  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
+      throws BackstayException {
+    VolumeRecord record = context.recordVerifier().verify(work.record());
+    SizeChange.between(before.record().orElseThrow(), record);
+    new SizeChange(start.volume(), before.newestBytes(), record.sizeBytes()).requireNoShrink();
+    return before;
+  }
+
+  @Override
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, W work)
+      throws BackstayException {
+    VolumeRecord record = context.recordVerifier().verify(work.record());
+    return new Completion<>(
+        result.apply(record), before -> before.withNewerRecord(work.record(), record));
+  }
+}

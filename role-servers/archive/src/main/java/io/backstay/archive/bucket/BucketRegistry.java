@@ -1,0 +1,310 @@
+package io.backstay.archive.bucket;
+
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.RansomwareAlert;
+import io.backstay.bucket.BucketException;
+import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketMarker;
+import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.EncryptedBucket;
+import io.backstay.bucket.ObjectStore;
+import io.backstay.bucket.PieceBufferPool;
+import io.backstay.bucket.PointUploads;
+import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BackstayException;
+import io.backstay.model.BucketAddress;
+import io.backstay.model.BucketSettings;
+import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Point;
+import io.backstay.model.PointBuilder;
+import io.backstay.model.RemovalDecision;
+import io.backstay.model.RemovalSummary;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.CloseableLock;
+import io.backstay.server.CatalogCopy;
+import io.backstay.server.RemoteServerClient;
+import io.backstay.server.ServerContext;
+import io.backstay.wire.BucketCommand;
+import io.backstay.wire.BucketInfo;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * The buckets that an archive uses (rule Q3). An operator sends their settings, which the archive
+ * keeps in its own directory. {@link BucketTaskRunner} does the work of runs, and a {@link
+ * BucketMonitor} looks after each bucket in between.
+ */
+public final class BucketRegistry {
+  private static final String DIRECTORY = "buckets";
+  private static final String SETTINGS = "settings";
+
+  /** What a bucket needs from the rest of the archive. */
+  interface GroupAccess {
+    ObjectStore store(BucketSettings settings);
+
+    /** The id of the group's current history; empty until the archive has reached the catalog. */
+    Optional<String> historyId();
+
+    GroupFileUploader.SourceFile kit();
+
+    Optional<GroupFileUploader.SourceFile> catalog() throws IOException, InterruptedException;
+  }
+
+  private final ArchiveContext archive;
+  private final ServerContext context;
+  private final PieceBufferPool memory;
+  private final SlowCommandRunner slowCommands;
+  private final CloseableLock changeLock = new CloseableLock();
+  private final Map<String, BucketMonitor> byName = new ConcurrentSkipListMap<>();
+  private volatile Optional<BucketCommand.ConfigureBuckets> configured = Optional.empty();
+
+  public BucketRegistry(ArchiveContext archive) {
+    this.archive = archive;
+    this.context = archive.context();
+    this.memory = new PieceBufferPool(context.devices()::allocateBuffer);
+    this.slowCommands = new SlowCommandRunner(context.env());
+  }
+
+  /** Loads the settings. An archive without buckets creates no files for them. */
+  public void start() throws IOException {
+    if (!context.directory().exists(DIRECTORY)) return;
+    Optional<BucketCommand.ConfigureBuckets> stored =
+        files().read(SETTINGS, BucketCommand.ConfigureBuckets.class);
+    if (stored.isPresent()) attach(stored.get());
+  }
+
+  public void stop() {
+    byName.values().forEach(BucketMonitor::stop);
+  }
+
+  public boolean isEmpty() {
+    return byName.isEmpty();
+  }
+
+  /**
+   * @param which selects the volumes to report
+   */
+  public List<BucketInfo> info(Predicate<String> which) {
+    return byName.values().stream().map(monitor -> monitor.info(which)).toList();
+  }
+
+  private StateFileStore files() throws IOException {
+    return new StateFileStore(context.directory()).child(DIRECTORY);
+  }
+
+  PieceBufferPool memory() {
+    return memory;
+  }
+
+  BucketMonitor monitorOf(String name) throws BackstayException {
+    BucketMonitor monitor = byName.get(name);
+    if (monitor != null) return monitor;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.UNKNOWN_SERVER,
+                "%s does not use a bucket named '%s'".formatted(context.config().name(), name))
+            .next("to see which archives use which buckets: backstay bucket status"));
+  }
+
+  AttachedBucket require(String name) throws BackstayException {
+    return monitorOf(name).attached();
+  }
+
+  /** The catalog's record also serves an archive that has lost the volume. */
+  VolumeRecord volumeRecord(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<VolumeRecord> here = archive.store().get(volume).record();
+    if (here.isPresent()) return here.get();
+    return Optional.ofNullable(context.servers().catalog().volumes().get(volume))
+        .orElseThrow(() ->
+            new BackstayException(
+                ErrorCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(volume)));
+  }
+
+  public Reply handle(BucketCommand command)
+      throws BackstayException, IOException, InterruptedException {
+    return switch (command) {
+      case BucketCommand.ProbeBucket(BucketSettings settings) ->
+          slowCommands.execute(command, settings.name(), () -> probe(settings));
+      case BucketCommand.FindBucketKeys identify ->
+          slowCommands.execute(command, identify.address().toString(), () -> identify(identify));
+      case BucketCommand.ConfigureBuckets use -> applySettings(use);
+      case BucketCommand.CheckBucket check -> {
+        if (check.acknowledge()) require(check.bucket()).acknowledge(context.env().now());
+        monitorOf(check.bucket()).checkNow();
+        yield new Reply.Done();
+      }
+      case BucketCommand.ListBucketPoints(String bucket, Command.ListPoints list) ->
+          slowCommands.execute(command, bucket, () -> list(require(bucket), list));
+      case BucketCommand.PlanBucketRetention(String bucket, Command.PlanRetention plan) ->
+          plan(require(bucket), plan);
+    };
+  }
+
+  private Reply identify(BucketCommand.FindBucketKeys wanted) throws IOException {
+    try (ObjectStore store =
+        ObjectStore.open(wanted.address(), wanted.credentials(), context.env())) {
+      return new Reply.BucketKeys(
+          BucketMarker.list(store).stream().map(BucketMarker::keyId).distinct().toList());
+    }
+  }
+
+  private Reply probe(BucketSettings settings) throws IOException {
+    BucketAddress address = settings.address();
+    if (address.isDirectory() && context.devices().deviceStack(address.url()).isOnAttachedVolume())
+      throw new BucketException(
+          ErrorInfo.of(ErrorCode.UNUSABLE_PATH, address + " is on an attached volume")
+              .found(
+                  "the bucket would be unreadable whenever Backstay is down, or has lost that volume")
+              .next("choose a directory on another disk"));
+    try (ObjectStore store = ObjectStore.open(address, settings.credentials(), context.env())) {
+      new BucketProbe(new EncryptedBucket(store, new BucketKey(settings.key()), context.env()))
+          .run(settings.lock());
+    }
+    return new Reply.Done();
+  }
+
+  private Reply applySettings(BucketCommand.ConfigureBuckets use) throws IOException {
+    try (var _ = changeLock.acquire()) {
+      boolean isSame =
+          configured
+              .map(old ->
+                  old.buckets().equals(use.buckets()) && old.kitDigest().equals(use.kitDigest()))
+              .orElse(use.buckets().isEmpty());
+      if (isSame) return new Reply.Done();
+      files().write(SETTINGS, use);
+      attach(use);
+      byName.values().forEach(BucketMonitor::checkNow);
+      return new Reply.Done();
+    }
+  }
+
+  private void attach(BucketCommand.ConfigureBuckets use) throws IOException {
+    configured = Optional.of(use);
+    Map<String, BucketSettings> wanted =
+        use.buckets().stream().collect(Collectors.toMap(BucketSettings::name, one -> one));
+    for (String name : List.copyOf(byName.keySet())) {
+      Bytes key = byName.get(name).attached().settings().key();
+      if (!wanted.containsKey(name) || !wanted.get(name).key().equals(key))
+        byName.remove(name).stop();
+    }
+    for (BucketSettings settings : use.buckets()) {
+      BucketMonitor known = byName.get(settings.name());
+      if (known != null) {
+        if (!known.attached().settings().equals(settings)) known.attached().applySettings(settings);
+        continue;
+      }
+      StateFileStore own = files().child(new BucketKey(settings.key()).id());
+      var monitor =
+          new BucketMonitor(
+              new AttachedBucket(own, settings, new LocalGroupAccess(), context.env()),
+              archive,
+              memory);
+      byName.put(settings.name(), monitor);
+      monitor.start();
+    }
+  }
+
+  private Reply list(AttachedBucket bucket, Command.ListPoints list)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = volumeRecord(list.volume());
+    Optional<SeriesStore> own = bucket.findSeries(record);
+    Map<String, UploadGraph.ChainInfo> needs =
+        own.isPresent() ? own.get().readUploads().chainInfos() : Map.of();
+    List<Point> all = new ArrayList<>();
+    for (PointUploads uploads : bucket.points(record)) {
+      StoredPoint one = uploads.first();
+      Optional<UploadGraph.ChainInfo> known = Optional.ofNullable(needs.get(one.record().id()));
+      // A damaged point stays in the list, so that a verification can find it intact again.
+      Optional<Instant> lockedUntil =
+          bucket.protectedUntil(known.flatMap(UploadGraph.ChainInfo::lockedUntil));
+      all.add(PointBuilder.builder(one.point()).lockedUntil(lockedUntil).build());
+    }
+    if (list.around().isEmpty()) return list.selectPage(all, all.size());
+    int next =
+        (int) all.stream().takeWhile(one -> !one.latestTime().isAfter(list.around().get())).count();
+    return new Reply.Points(
+        all.subList(Math.max(0, next - 1), Math.min(all.size(), next + 1)),
+        false,
+        Optional.of(all.size()));
+  }
+
+  private Reply plan(AttachedBucket bucket, Command.PlanRetention plan)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<SeriesStore> series = bucket.findSeries(volumeRecord(plan.volume()));
+    if (series.isEmpty()) return new Reply.RemovalDecisionList(RemovalSummary.NONE);
+    Instant now = context.env().now();
+    SeriesState known = series.get().state();
+    // A proposed policy is shown alone, without the policies that it would replace.
+    SeriesState state =
+        plan.policy().isPresent()
+            ? SeriesState.initial(
+                    known.name(), known.volume(), known.createdVersion(), known.history())
+                .withPolicy(plan.policy(), now)
+            : plan.shared().map(shared -> known.withSharedPolicy(shared, now)).orElse(known);
+    if (state.effectivePolicy().isEmpty())
+      return new Reply.RemovalDecisionList(RemovalSummary.NONE);
+    Optional<RansomwareAlert> rewrite =
+        archive.points().ransomwareAlert(archive.store().get(plan.volume()));
+    List<RemovalDecision> all =
+        new SeriesRetention(series.get().readUploads(), state, now).decisions();
+    return Reply.RemovalDecisionList.from(
+        plan.fromGid(),
+        rewrite.map(found -> all.stream().map(found::protect).toList()).orElse(all));
+  }
+
+  private final class LocalGroupAccess implements GroupAccess {
+    @Override
+    public ObjectStore store(BucketSettings settings) {
+      return ObjectStore.open(settings.address(), settings.credentials(), context.env());
+    }
+
+    @Override
+    public Optional<String> historyId() {
+      return stored().map(copy -> copy.records().version().history().id());
+    }
+
+    @Override
+    public GroupFileUploader.SourceFile kit() {
+      BucketCommand.ConfigureBuckets use = configured.orElseThrow();
+      return new GroupFileUploader.SourceFile(use.kitDigest(), use.kit()::toArray);
+    }
+
+    private Optional<CatalogCopy> stored() {
+      return context.servers() instanceof RemoteServerClient remote
+          ? remote.catalogCopy()
+          : Optional.empty();
+    }
+
+    /** Reservations come and go with each run, so they do not call for a new copy. */
+    @Override
+    public Optional<GroupFileUploader.SourceFile> catalog()
+        throws IOException, InterruptedException {
+      context.servers().catalog();
+      return stored()
+          .map(copy -> {
+            Reply.CatalogRecords records = copy.records();
+            return new GroupFileUploader.SourceFile(
+                Cbor.hash(
+                    List.of(
+                        records.servers(),
+                        records.volumeRecords(),
+                        records.paths(),
+                        records.schedules())),
+                copy::encode);
+          });
+    }
+  }
+}

@@ -1,0 +1,219 @@
+package io.backstay.archive.diffs;
+
+import io.backstay.model.Cut;
+import io.backstay.seam.Directory;
+import io.backstay.wdiff.DiffSidecar;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
+
+/**
+ * Decides whether an offered diff is already stored, is part of a stored diff, or conflicts with
+ * one (rule X2).
+ */
+public final class DiffMatcher {
+  private final Directory directory;
+  private final DiffSet diffs;
+  private final AppliedCutLog applied;
+  private final ChainCache chainCache;
+  private final FileCheck files;
+
+  /** Checks that the files of a listed diff exist and agree with the list. */
+  interface FileCheck {
+    boolean isIntact(StoredDiff kept) throws IOException;
+  }
+
+  /**
+   * @param files checks the files before a diff is reported as stored, because the sender will then
+   *     delete its own copy (rule G1)
+   */
+  DiffMatcher(
+      Directory directory,
+      DiffSet diffs,
+      AppliedCutLog applied,
+      ChainCache chainCache,
+      FileCheck files) {
+    this.directory = directory;
+    this.diffs = diffs;
+    this.applied = applied;
+    this.chainCache = chainCache;
+    this.files = files;
+  }
+
+  /**
+   * Whether the diff is already stored (rule X2): on its own, in a merged diff, or in a base image.
+   *
+   * @param images the cuts of the archive's images
+   */
+  public DiffPresence match(DiffSidecar offered, List<Cut> images) throws IOException {
+    if (offered.compared()) return matchHashBackup(offered, images);
+    int session = offered.session().number();
+    for (StoredDiff kept : diffs.touching(session, offered.begin().gid(), offered.endCut().gid())) {
+      Optional<DiffPresence> seen = compare(kept, offered);
+      if (seen.isPresent()) return seen.get();
+    }
+    Optional<DiffPresence> seen = applied.compare(offered);
+    if (seen.isPresent()) return seen.get();
+    for (Cut image : images)
+      if (differs(image, offered.begin()))
+        return new DiffPresence.Conflict(
+            "gid %d refers to a different cut on this archive".formatted(image.gid()));
+    Cut end = offered.endCut();
+    if (reached(offered, images).gid() == end.gid())
+      return new DiffPresence.AlreadyStored("all its parts are already stored");
+    if (isContradicted(end, images))
+      return new DiffPresence.Conflict(
+          "gid %d arrived with time %s, but this archive's data from that gid onward belongs to another log"
+              .formatted(end.gid(), end.time()));
+    return isInAllImages(images, session, offered.to().end())
+        ? new DiffPresence.AlreadyStored("every image from the same log already contains this diff")
+        : new DiffPresence.Wanted();
+  }
+
+  /**
+   * If the start of an offered diff is already stored, returns the part that is still needed. The
+   * sender may have merged away points that this archive still has. This archive keeps those
+   * points, and stores the diff as if it started at the last such point (rule R2). This works
+   * because the diff holds the newest data of each block.
+   */
+  public DiffSidecar remainder(DiffSidecar offered, List<Cut> images) throws IOException {
+    Cut reached = reached(offered, images);
+    if (reached.equals(offered.begin())) return offered;
+    DiffSidecar rest = offered.sliceAfter(reached);
+    // If a hash backup's diff already has the remainder's gids, the two file names would clash.
+    return diffs.hasGids(rest.toDiff(true)) ? offered : rest;
+  }
+
+  /** The last of the diff's cuts that can be reached with the stored images and diffs. */
+  private Cut reached(DiffSidecar offered, List<Cut> images) throws IOException {
+    if (offered.compared() || offered.cuts().size() < 2) return offered.begin();
+    Cut reached = offered.begin();
+    for (Cut image : images)
+      if (image.gid() > reached.gid() && offered.containsCut(image)) reached = image;
+    int session = offered.session().number();
+    for (StoredDiff kept : diffs.touching(session, reached.gid(), offered.endCut().gid())) {
+      boolean continues = kept.begin().gid() <= reached.gid() && kept.end().gid() > reached.gid();
+      if (continues
+          && kept.diff().isClean()
+          && offered.containsCut(kept.end())
+          && files.isIntact(kept)) reached = kept.end();
+    }
+    return reached;
+  }
+
+  /** A hash backup's diff is stored whole or not at all: merging and applying never split it. */
+  private DiffPresence matchHashBackup(DiffSidecar offered, List<Cut> images) throws IOException {
+    long gid = offered.endCut().gid();
+    Stream<Cut> ends =
+        diffs.all().fromHashBackups().touching(gid, gid).stream().map(StoredDiff::end);
+    if (Stream.concat(images.stream(), ends).anyMatch(here -> differs(here, offered.endCut())))
+      return new DiffPresence.Conflict(
+          "gid %d refers to a different point on this archive".formatted(offered.endCut().gid()));
+    Optional<StoredDiff> kept = diffs.find(StoredDiff.of(offered, offered.toDiff(false)));
+    return kept.isPresent() && files.isIntact(kept.get())
+        ? new DiffPresence.AlreadyStored("it is here")
+        : new DiffPresence.Wanted();
+  }
+
+  private static boolean isInAllImages(List<Cut> images, int session, long gid) {
+    List<Cut> cuts = images.stream().filter(image -> image.session() == session).toList();
+    return !cuts.isEmpty() && cuts.stream().allMatch(image -> gid <= image.gid());
+  }
+
+  private static boolean differs(Cut here, Cut offered) {
+    return here.session() == offered.session()
+        && here.gid() == offered.gid()
+        && !offered.hasFingerprint(here.fingerprint());
+  }
+
+  /**
+   * Whether this new cut shows that the storage server's log has diverged from the session's stored
+   * diffs and images. If so, the storage server was rolled back.
+   *
+   * @param images the cuts of the archive's images
+   */
+  public boolean isContradicted(Cut cut, List<Cut> images) throws IOException {
+    // In the same log, a later gid never has an earlier time.
+    for (Cut image : images) {
+      boolean later = image.session() == cut.session() && image.gid() > cut.gid();
+      if (differs(image, cut) || later && cut.toSteadyTime().isAfter(image.toSteadyTime()))
+        return true;
+    }
+    for (DiffSpan later : diffs.touching(cut.session(), cut.gid() + 1, Long.MAX_VALUE).spans())
+      if (cut.toSteadyTime().isAfter(later.getFirst().end().toSteadyTime())) return true;
+    for (StoredDiff kept : diffs.touching(cut.session(), cut.gid(), cut.gid()))
+      if (contradicts(kept, cut)) return true;
+    OptionalLong mark = applied.markOf(cut.session(), cut.gid());
+    return mark.isPresent() && !cut.hasFingerprint(mark.getAsLong());
+  }
+
+  /** Empty if the two diffs do not overlap. */
+  Optional<DiffPresence> compare(StoredDiff kept, DiffSidecar offered) throws IOException {
+    if (kept.end().gid() < offered.begin().gid() || kept.begin().gid() > offered.endCut().gid())
+      return Optional.empty();
+    if (!kept.session().uuid().equals(offered.session().uuid()))
+      return Optional.of(new DiffPresence.Conflict("%s belongs to another log".formatted(kept)));
+    boolean contains =
+        kept.begin().gid() <= offered.begin().gid() && kept.end().gid() >= offered.endCut().gid();
+    for (Cut cut : List.of(offered.begin(), offered.endCut()))
+      if ((contains || isEnd(kept, cut)) && contradicts(kept, cut))
+        return Optional.of(
+            new DiffPresence.Conflict(
+                "gid %d of %s refers to a different cut on this archive"
+                    .formatted(cut.gid(), kept)));
+    boolean holds =
+        contains
+            && !kept.diff().compared()
+            && kept.diff().isClean()
+            && has(kept, offered.begin())
+            && has(kept, offered.endCut());
+    boolean same =
+        kept.diff().from().equals(offered.from()) && kept.diff().to().equals(offered.to());
+    return (holds || contains && same) && files.isIntact(kept)
+        ? Optional.of(new DiffPresence.AlreadyStored("the data is in " + kept))
+        : Optional.empty();
+  }
+
+  private static boolean isEnd(StoredDiff kept, Cut cut) {
+    return cut.gid() == kept.begin().gid() || cut.gid() == kept.end().gid();
+  }
+
+  /** Whether the diff has another cut with this cut's gid, which must lie within the diff. */
+  private boolean contradicts(StoredDiff kept, Cut cut) throws IOException {
+    return (isEnd(kept, cut) || kept.cuts() > 1 && !kept.diff().compared()) && !has(kept, cut);
+  }
+
+  private boolean has(StoredDiff kept, Cut cut) throws IOException {
+    if (cut.gid() == kept.begin().gid()) return cut.hasFingerprint(kept.begin().fingerprint());
+    if (cut.gid() == kept.end().gid()) return cut.hasFingerprint(kept.end().fingerprint());
+    return kept.cuts() > 1
+        && chainCache
+            .merged
+            .get(kept.fingerprint(), () -> kept.readSidecar(directory))
+            .containsCut(cut);
+  }
+
+  /** Whether the merged diff includes this part, making the part redundant. */
+  boolean replaces(StoredDiff merged, StoredDiff part) throws IOException {
+    boolean compared = merged.diff().compared();
+    return part.diff().compared() == compared
+        && (compared || part.session().equals(merged.session()))
+        && part.diff().isClean()
+        && merged.diff().isClean()
+        && !part.hasSameFiles(merged)
+        && has(merged, part.begin())
+        && has(merged, part.end());
+  }
+
+  /** Whether the end of this diff was applied to an image, or is in another diff. */
+  boolean isStoredElsewhere(DiffSidecar sidecar) throws IOException {
+    Cut end = sidecar.endCut();
+    OptionalLong mark = applied.markOf(end.session(), end.gid());
+    if (mark.isPresent() && end.hasFingerprint(mark.getAsLong())) return true;
+    for (StoredDiff other : diffs.all().touching(end.gid(), end.gid()))
+      if (other.begin().gid() <= sidecar.begin().gid() && has(other, end)) return true;
+    return false;
+  }
+}

@@ -1,0 +1,168 @@
+package io.backstay.archive.diffs;
+
+import io.backstay.chain.Diff;
+import io.backstay.seam.Directory;
+import io.backstay.wdiff.DiffSidecar;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Determines which diffs a directory contains (rules G1 and G3). File names are authoritative: a
+ * stored segment is used only if the names match its diffs exactly. For all other diffs, the
+ * sidecars are read, so a missing, damaged or outdated index only costs time.
+ *
+ * <p>A crash cannot leave a wdiff without a sidecar, because the sidecar is written first and
+ * deleted last. A wdiff without a sidecar therefore counts as damaged, and is kept for analysis.
+ *
+ * <p>A crash can leave a sidecar without its wdiff, if the diff was being received or deleted. For
+ * a hash backup, such a sidecar means that data was lost, unless a draft exists or the cuts were
+ * merged into another diff or applied. If the diff was made from a log, its sender detects the
+ * loss.
+ */
+final class DiffSetLoader {
+  static final String TEMPORARY = ".tmp";
+
+  /** File suffix for an incomplete hash backup that a later attempt can resume. */
+  private static final String DRAFT = ".draft";
+
+  private static final Logger LOG = LoggerFactory.getLogger(DiffSetLoader.class);
+
+  private final Directory directory;
+  private final DiffSet diffs;
+  private final UnreadableDiffTracker unreadable;
+  private final DiffMatcher matcher;
+  private final List<StoredDiff> found = new ArrayList<>();
+  private final Set<Long> draftSizes = new HashSet<>();
+
+  /** Sidecars of hash backups whose wdiff is missing. */
+  private final List<String> orphans = new ArrayList<>();
+
+  DiffSetLoader(
+      Directory directory, DiffSet diffs, UnreadableDiffTracker unreadable, DiffMatcher matcher) {
+    this.directory = directory;
+    this.diffs = diffs;
+    this.unreadable = unreadable;
+    this.matcher = matcher;
+  }
+
+  /** Populates an empty set at startup, and deletes temporary files left by earlier processes. */
+  void loadAll(List<DiffSegment> stored) throws IOException {
+    // An earlier process may have renamed files without an fsync. The names must be durable before
+    // they are used.
+    directory.sync();
+    DiffFileNames.SegmentMatcher segmentMatcher = new DiffFileNames.SegmentMatcher(stored);
+    DiffFileNames.Window first = new DiffFileNames.Window();
+    List<String> drafts = new ArrayList<>();
+    directory.scan(text -> {
+      if (text.endsWith(TEMPORARY) || text.endsWith(DRAFT)) drafts.add(text);
+      DiffFileNames.ParsedName.parse(text)
+          .filter(name -> !segmentMatcher.add(name))
+          .ifPresent(first::add);
+    });
+    for (String name : drafts) {
+      draftSizes.add(directory.sizeBytes(name));
+      if (name.endsWith(TEMPORARY)) directory.delete(name);
+    }
+    List<DiffSegment> matching = segmentMatcher.matchingSegments();
+    diffs.initialize(matching);
+    DiffFileNames.SegmentMatcher known = new DiffFileNames.SegmentMatcher(matching);
+    Predicate<DiffFileNames.ParsedName> isNew = name -> !known.covers(name);
+    read(
+        matching.size() == segmentMatcher.size() ? first : list(new DiffFileNames.Window(), isNew),
+        isNew);
+    for (String name : orphans) checkOrphan(name);
+  }
+
+  private DiffFileNames.Window list(
+      DiffFileNames.Window window, Predicate<DiffFileNames.ParsedName> which) throws IOException {
+    directory.scan(text -> {
+      DiffFileNames.ParsedName.parse(text).filter(which).ifPresent(window::add);
+    });
+    return window;
+  }
+
+  private void read(DiffFileNames.Window first, Predicate<DiffFileNames.ParsedName> which)
+      throws IOException {
+    for (DiffFileNames.Window window = first; ; window = list(window.next().get(), which)) {
+      if (window.size() > DiffSegment.DIFFS_MAX)
+        LOG.info("{}: indexing {} files", directory.description(), window.size());
+      window.forEach(this::read);
+      window.clear();
+      if (window.next().isEmpty()) break;
+    }
+    diffs.add(found);
+  }
+
+  /** Reads a group of files whose diffs all cover the same gid range. */
+  private void read(List<String> names) throws IOException {
+    Set<String> seen = new HashSet<>();
+    for (String name : names) {
+      Optional<Diff> diff = Diff.parse(name);
+      if (diff.isEmpty()) continue;
+      Optional<String> gids = Optional.of(diff.get().gids());
+      List<String> sidecars =
+          names.stream().filter(other -> DiffSidecar.parseGids(other).equals(gids)).toList();
+      if (!seen.add(gids.get()))
+        unreadable.recordDamaged(name, diff.get(), "another wdiff has the same gids");
+      else if (sidecars.isEmpty()) unreadable.recordDamaged(name, diff.get(), "it has no sidecar");
+      else if (sidecars.size() > 1)
+        unreadable.recordDamaged(name, diff.get(), "it has several sidecars");
+      else unreadable.read(name, sidecars.getFirst()).ifPresent(found::add);
+    }
+    for (String name : names) {
+      if (DiffSidecar.parseGids(name).filter(gids -> !seen.contains(gids)).isEmpty()) continue;
+      if (sidecar(name).filter(DiffSidecar::compared).isPresent()) orphans.add(name);
+      else deleteOrphan(name);
+    }
+    if (found.size() < DiffSegment.DIFFS_MAX) return;
+    diffs.add(found);
+    found.clear();
+  }
+
+  private Optional<DiffSidecar> sidecar(String name) {
+    try {
+      return Optional.of(DiffSidecar.decodeFile(name, directory.read(name)));
+    } catch (IOException e) {
+      LOG.warn("{}: {}", directory.description(), e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  private void checkOrphan(String name) throws IOException {
+    Optional<DiffSidecar> sidecar = sidecar(name);
+    boolean isLost =
+        sidecar.isPresent()
+            && !draftSizes.contains(sidecar.get().fileBytes())
+            && !matcher.isStoredElsewhere(sidecar.get());
+    if (isLost) unreadable.recordDamaged(name, sidecar.get().toDiff(true), "its data is missing");
+    else deleteOrphan(name);
+  }
+
+  private void deleteOrphan(String name) throws IOException {
+    directory.delete(name);
+    LOG.info("{}: removed {}, which has no matching wdiff", directory.description(), name);
+  }
+
+  /** Replaces an unreadable segment that cannot be rebuilt, keeping its surviving diffs. */
+  void reload(DiffSegment segment, Predicate<Diff> isPendingDelete) throws IOException {
+    int session = segment.first().session().number();
+    DiffFileNames.Window names =
+        list(new DiffFileNames.Window(), name -> segment.spans(name.fromGid(), name.toGid()));
+    diffs.drop(segment);
+    names.forEach(same -> {
+      for (String name : same)
+        Diff.parse(name)
+            .filter(diff -> !isPendingDelete.test(diff) && !diffs.hasGids(diff))
+            .flatMap(diff -> unreadable.read(name, DiffSidecar.fileNameOf(session, diff)))
+            .ifPresent(found::add);
+    });
+    diffs.add(found);
+  }
+}

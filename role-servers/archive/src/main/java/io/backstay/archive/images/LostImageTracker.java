@@ -1,0 +1,68 @@
+package io.backstay.archive.images;
+
+import io.backstay.seam.Env;
+import io.backstay.volume.VolumeMetadataStore;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks images with a missing or truncated file. Points that need such an image are not listed
+ * (rule P19).
+ */
+public final class LostImageTracker {
+
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
+
+  private static final Logger LOG = LoggerFactory.getLogger(LostImageTracker.class);
+
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final Env env;
+  private final Map<String, LastCheck> lastChecks = new ConcurrentHashMap<>();
+
+  /**
+   * @param lost why each image is lost, keyed by serial number
+   */
+  private record LastCheck(Map<Long, String> lost, long nanos) {}
+
+  public LostImageTracker(VolumeMetadataStore<ArchiveVolume> store, Env env) {
+    this.store = store;
+    this.env = env;
+  }
+
+  /** For each lost image, the reason it is lost, keyed by serial number. */
+  public Map<Long, String> lostImages(String volume) {
+    LastCheck known = lastChecks.get(volume);
+    return known == null ? Map.of() : known.lost;
+  }
+
+  /** Checks the files if a check is due. Returns whether the check ran. */
+  public boolean checkIfDue(String volume) {
+    LastCheck known = lastChecks.get(volume);
+    if (known != null && env.nanoTime() - known.nanos < CHECK_INTERVAL.toNanos()) return false;
+    recheck(volume);
+    return true;
+  }
+
+  public void recheck(String volume) {
+    Map<Long, String> lost = new TreeMap<>();
+    for (ImageRecord image : store.get(volume).images()) {
+      try {
+        ImageFiles.requireComplete(store.directory(volume), image);
+      } catch (CorruptImageException e) {
+        lost.put(image.serial(), e.getMessage());
+      } catch (IOException e) {
+        LOG.warn("{}: cannot check {} right now: {}", volume, image, e.toString());
+        if (lostImages(volume).containsKey(image.serial()))
+          lost.put(image.serial(), lostImages(volume).get(image.serial()));
+      }
+    }
+    if (!lost.isEmpty() && !lost.equals(lostImages(volume)))
+      LOG.error("{}: lost images: {}", volume, lost);
+    lastChecks.put(volume, new LastCheck(lost, env.nanoTime()));
+  }
+}

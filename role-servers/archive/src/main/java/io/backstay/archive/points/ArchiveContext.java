@@ -1,0 +1,12 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.VolumeMetadataStore;
+
+/** What an archive operation needs: the server's components and the stored state of all volumes. */
+public record ArchiveContext(
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points) {}

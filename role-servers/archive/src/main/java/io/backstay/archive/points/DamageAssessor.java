@@ -1,0 +1,182 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.diffs.ExcludedDiff;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.CheckResults;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.HealRequest;
+import io.backstay.model.VerifySourceRequest;
+import io.backstay.model.Work;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.wire.ReportedProblem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/** A volume's known damage at this archive, as reported by operations (rules P13 and P19). */
+public record DamageAssessor(String archive, PointResolver points, DiffStoreRegistry diffStores) {
+  /** Time of the newest point proven to match the source; empty if damage was found later. */
+  public static Optional<Instant> lastVerifiedTime(ArchiveVolume volume) {
+    return volume.checks().proven();
+  }
+
+  /**
+   * Whether damage was recently found in any point, possibly an old one, and has not been healed.
+   * Replication avoids old points as long as the ledger still lists the operation that found the
+   * damage. After that, replication may hit the damage and report it as new.
+   */
+  public static boolean hasKnownDamage(ArchiveVolume volume) {
+    return isUnhealable(volume)
+        || newest(volume).filter(volume.ledger().entries()::contains).isPresent();
+  }
+
+  /** Whether damage remained after the last heal, because no archive has the correct data. */
+  private static boolean isUnhealable(ArchiveVolume volume) {
+    return entriesSinceClear(volume).stream()
+        .filter(entry -> entry.work() instanceof HealRequest)
+        .findFirst()
+        .filter(CheckResults::isDamageReport)
+        .isPresent();
+  }
+
+  /** Whether the newest point has known damage. */
+  public boolean isNewestDamaged(ArchiveVolume volume) throws IOException {
+    Optional<LedgerEntry> report = newest(volume);
+    return report.isPresent() && !isRepaired(volume, report.get());
+  }
+
+  /**
+   * Describes any known damage in data that new points depend on. A backup that relies on such data
+   * does not count as successful.
+   */
+  public Optional<String> damageAffectingNewPoints(ArchiveVolume volume) {
+    if (volume.images().isEmpty()) return Optional.empty();
+    String lost =
+        points.lostImages().lostImages(volume.volume()).get(volume.images().getLast().serial());
+    if (lost != null) return Optional.of("%s has lost an image: %s".formatted(archive, lost));
+    return newest(volume)
+        .filter(report -> !isRepaired(volume, report))
+        .flatMap(LedgerEntry::error)
+        .map(reason -> "%s: %s, %s".formatted(archive, reason.message(), reason.found()));
+  }
+
+  /** The known, unrepaired damage in the stored data. */
+  public List<ReportedProblem> problems(ArchiveVolume volume) {
+    try {
+      List<ReportedProblem> problems = new ArrayList<>();
+      damageProblem(volume).or(() -> lostImages(volume)).ifPresent(problems::add);
+      List<ExcludedDiff> missing = points.missingDiffs(volume.volume());
+      if (!missing.isEmpty())
+        problems.add(
+            new ReportedProblem(
+                ReportedProblem.Kind.DIFFS_MISSING,
+                ExcludedDiff.describe(missing, one -> "%s at %s".formatted(one, archive))));
+      points
+          .ransomwareAlert(volume)
+          .map(ransomwareAlert ->
+              new ReportedProblem(ReportedProblem.Kind.REWRITTEN, ransomwareAlert.description()))
+          .ifPresent(problems::add);
+      return problems;
+    } catch (DiffStoreRegistry.StillOpeningException e) {
+      return List.of(
+          new ReportedProblem(
+              ReportedProblem.Kind.INDEXING,
+              "%s is still indexing its restore points".formatted(archive)));
+    } catch (IOException | UncheckedIOException e) {
+      return List.of(
+          new ReportedProblem(
+              ReportedProblem.Kind.UNREADABLE,
+              "%s cannot read its files for this volume: %s".formatted(archive, e.getMessage())));
+    }
+  }
+
+  private Optional<ReportedProblem> damageProblem(ArchiveVolume volume) {
+    Optional<LedgerEntry> report = newest(volume);
+    if (report.isEmpty()) return Optional.empty();
+    ErrorInfo reason = report.get().error().orElseThrow();
+    boolean isTried = report.get().work() instanceof HealRequest;
+    boolean isFinal = isDifference(report.get()) || isTried || !hasCopies(volume);
+    if (isFinal && isRepaired(volume, report.get())) return Optional.empty();
+    return Optional.of(
+        isDifference(report.get())
+            ? new ReportedProblem(
+                ReportedProblem.Kind.DIFFERS,
+                "%s has data that differs from the source: %s".formatted(archive, reason.found()))
+            : new ReportedProblem(
+                isTried ? ReportedProblem.Kind.NOT_HEALED : ReportedProblem.Kind.DAMAGED,
+                "stored data on %s is damaged: %s, %s"
+                    .formatted(archive, reason.message(), reason.found())));
+  }
+
+  /** Another archive may have the data. If a heal has already failed, only a new image helps. */
+  private Optional<ReportedProblem> lostImages(ArchiveVolume volume) {
+    Map<Long, String> lost = points.lostImages().lostImages(volume.volume());
+    if (lost.isEmpty()) return Optional.empty();
+    boolean isTried = !hasCopies(volume) || isUnhealable(volume);
+    boolean isReplaced = !lost.containsKey(volume.images().getLast().serial());
+    if (isTried && isReplaced) return Optional.empty();
+    return Optional.of(
+        new ReportedProblem(
+            isTried ? ReportedProblem.Kind.NOT_HEALED : ReportedProblem.Kind.DAMAGED,
+            "%s has lost an image: %s".formatted(archive, String.join("; ", lost.values()))));
+  }
+
+  private static boolean hasCopies(ArchiveVolume volume) {
+    return volume.record().filter(record -> record.allArchives().size() > 1).isPresent();
+  }
+
+  /** Whether a later image or a comparison with the source has corrected the newest points. */
+  private boolean isRepaired(ArchiveVolume volume, LedgerEntry report) {
+    try {
+      boolean hasNewImage =
+          volume.images().stream()
+              .anyMatch(image -> image.lastBackupTime().isAfter(report.changed()));
+      return hasNewImage
+          || isOfAnOlderImage(volume, report)
+          || diffStores
+              .diffStore(volume.volume())
+              .all()
+              .fromHashBackups()
+              .lastOfEachSpan()
+              .map(StoredDiff::end)
+              .anyMatch(end -> end.time().isAfter(report.changed()));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Whether the damaged point uses an older image than the newest point does. */
+  private boolean isOfAnOlderImage(ArchiveVolume volume, LedgerEntry report) throws IOException {
+    OptionalLong gid = CheckResults.checkedGid(report.work());
+    if (gid.isEmpty()) return false;
+    RestorablePoints all = points.restorablePoints(volume);
+    Optional<Long> image = all.imageSerial(gid.getAsLong());
+    Optional<Long> ofNewest = all.newest().flatMap(newest -> all.imageSerial(newest.gid()));
+    return image.isPresent() && ofNewest.isPresent() && image.get() < ofNewest.get();
+  }
+
+  /** The last operation that found damage, unless a later one found the same data intact. */
+  private static Optional<LedgerEntry> newest(ArchiveVolume volume) {
+    return volume.checks().foundDamage().stream().findFirst();
+  }
+
+  /** Whether the stored data matches its checksums but differs from the source. */
+  private static boolean isDifference(LedgerEntry entry) {
+    return entry.work() instanceof VerifySourceRequest
+        && entry.error().filter(reason -> reason.code() == ErrorCode.CORRUPT).isEmpty();
+  }
+
+  /** Entries since the last clear, newest first. Earlier entries belong to a different volume. */
+  static List<LedgerEntry> entriesSinceClear(ArchiveVolume volume) {
+    return volume.ledger().entries().stream()
+        .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
+        .toList();
+  }
+}

@@ -1,0 +1,467 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.diffs.ChainCache;
+import io.backstay.archive.diffs.DiffList;
+import io.backstay.archive.diffs.DiffPresence;
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageNoteFile;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.QuietTimeTracker.QuietReport;
+import io.backstay.chain.Snap;
+import io.backstay.diff.DiffDraft;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogSession;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.seam.ExponentialBackoff;
+import io.backstay.seam.WakeSignal;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Message.WdiffVerdict.Verdict;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The diffs of an archive's volumes, and how long each volume has gone without writes. */
+public final class DiffStoreRegistry implements DiffDestination {
+  private static final Logger LOG = LoggerFactory.getLogger(DiffStoreRegistry.class);
+
+  private static final Duration RETRY_MIN = Duration.ofSeconds(1);
+
+  private static final Duration RETRY_MAX = Duration.ofMinutes(5);
+
+  /** Directories with fewer diffs than this are listed synchronously, during the request. */
+  private static final int INLINE_LISTING_MAX = 256;
+
+  /** How long startup or a request waits for a long history to open. */
+  private static final Duration OPENING_TIMEOUT = Duration.ofSeconds(3);
+
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final Env env;
+  private final WakeSignal ended;
+  private final CloseableLock openLock = new CloseableLock();
+  private final ReentrantLock cleanUpLock = new ReentrantLock();
+  private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
+  private final QuietTimeTracker recordQuiet;
+  private final ChainCache chainCache = new ChainCache();
+  private final Map<String, PendingOpen> openings = new ConcurrentHashMap<>();
+  private final Set<DiffStore> rereading = ConcurrentHashMap.newKeySet();
+
+  /** Limits concurrent opens, because opening a long history takes several megabytes. */
+  private final Semaphore openers = new Semaphore(2, true);
+
+  private volatile Optional<HistoryMaintainer> maintainer = Optional.empty();
+
+  /** Thrown while the volume's diffs are still being listed or indexed. Retry later. */
+  public static final class StillOpeningException extends IOException {
+    private StillOpeningException(String volume) {
+      super("the restore points of %s are still being indexed".formatted(volume));
+    }
+
+    public BackstayException error() {
+      return new BackstayException(
+          ErrorInfo.of(ErrorCode.STARTING, getMessage())
+              .next("try again shortly; runs and backups continue automatically"));
+    }
+  }
+
+  private record PendingOpen(
+      WakeSignal done, long deadlineNanos, AtomicReference<IOException> failure) {}
+
+  public DiffStoreRegistry(VolumeMetadataStore<ArchiveVolume> store, Env env) {
+    this.store = store;
+    this.env = env;
+    this.ended = env.newSignal();
+    this.recordQuiet = new QuietTimeTracker(store, env);
+  }
+
+  /**
+   * Opens the diffs of all volumes and completes interrupted changes. An unreadable volume does not
+   * affect the others, and is retried on each use. Long histories are opened in the background, so
+   * this method returns within a few seconds (rule G3).
+   */
+  public void start() {
+    for (ArchiveVolume volume : store.all()) {
+      try {
+        recordQuiet.load(volume.volume());
+        if (beginOpening(volume.volume()).isEmpty()) cleanUp(volume.volume());
+      } catch (IOException e) {
+        LOG.error("{}: cannot read the volume's diffs", volume.volume(), e);
+      }
+    }
+    openings.values().forEach(this::await);
+  }
+
+  /** Starts the background work, which needs to know which diffs form chains. */
+  void startMaintenance(HistoryMaintainer.ChainProvider chains) {
+    maintainer = Optional.of(new HistoryMaintainer(this, chains, env));
+  }
+
+  Map<String, DiffStore> open() {
+    return new TreeMap<>(stores);
+  }
+
+  /** The memory shared by all chain readers. */
+  public ChainCache chainCache() {
+    return chainCache;
+  }
+
+  Env env() {
+    return env;
+  }
+
+  /** Stops background work and saves pending reports of write-free periods. */
+  public void stop() {
+    ended.signal();
+    maintainer.ifPresent(HistoryMaintainer::stop);
+    recordQuiet.stop();
+  }
+
+  /**
+   * @throws StillOpeningException if the volume has a long history that is not open yet
+   */
+  public DiffStore diffStore(String volume) throws IOException {
+    DiffStore known = stores.get(volume);
+    if (known == null) {
+      Optional<PendingOpen> slow = beginOpening(volume);
+      slow.ifPresent(this::await);
+      known = stores.get(volume);
+      if (known == null)
+        throw slow.map(opening -> opening.failure.get())
+            .orElseGet(() -> new StillOpeningException(volume));
+    }
+    DiffStore diffs = known;
+    maintainer.ifPresent(historyMaintainer -> historyMaintainer.startIfNeeded(diffs));
+    return diffs;
+  }
+
+  /** Starts opening a history. Returns empty for a short one, which is opened synchronously. */
+  private Optional<PendingOpen> beginOpening(String volume) throws IOException {
+    try (var _ = openLock.acquire()) {
+      if (stores.containsKey(volume)) return Optional.empty();
+      if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
+      Directory directory = store.directory(volume);
+      if (!DiffStore.isLarge(directory)) {
+        onOpened(volume, DiffStore.open(directory, store.cacheDirectory(volume), chainCache));
+        return Optional.empty();
+      }
+      long deadline = env.nanoTime() + OPENING_TIMEOUT.toNanos();
+      PendingOpen slow = new PendingOpen(env.newSignal(), deadline, new AtomicReference<>());
+      openings.put(volume, slow);
+      env.fork("open diffs of " + volume, () -> openInBackground(volume, directory, slow));
+      return Optional.of(slow);
+    }
+  }
+
+  private void openInBackground(String volume, Directory directory, PendingOpen slow) {
+    openers.acquireUninterruptibly();
+    try {
+      long began = env.nanoTime();
+      DiffStore diffs = DiffStore.open(directory, store.cacheDirectory(volume), chainCache);
+      LOG.info(
+          "{}: {} diffs were opened in {} ms",
+          volume,
+          diffs.all().size(),
+          Duration.ofNanos(env.nanoTime() - began).toMillis());
+      try (var _ = openLock.acquire()) {
+        if (slow.equals(openings.get(volume))) onOpened(volume, diffs);
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.error("{}: cannot read the volume's diffs", volume, e);
+      slow.failure.set(e instanceof IOException io ? io : new IOException(e));
+    } finally {
+      try (var _ = openLock.acquire()) {
+        openings.remove(volume, slow);
+      }
+      openers.release();
+      slow.done.signal();
+    }
+    if (stores.containsKey(volume)) cleanUp(volume);
+  }
+
+  private void await(PendingOpen slow) {
+    try {
+      long left = slow.deadlineNanos - env.nanoTime();
+      // A gate lets only one thread pass, so each thread reopens it for the next.
+      if (left > 0 && slow.done.await(Duration.ofNanos(left))) slow.done.signal();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void onOpened(String volume, DiffStore diffs) {
+    stores.put(volume, diffs);
+    scheduleRetry(volume, diffs);
+  }
+
+  /** Looks for lost diffs now, or in the background if the history is too long. */
+  void checkForMissing(String volume) {
+    try {
+      DiffStore diffs = diffStore(volume);
+      if (diffs.all().size() < INLINE_LISTING_MAX) excludeMissing(volume, diffs);
+    } catch (StillOpeningException e) {
+      // Opening the history lists its directory anyway.
+    } catch (IOException e) {
+      LOG.warn("{}: cannot check whether the volume's diffs exist: {}", volume, e.toString());
+    }
+  }
+
+  /** Like {@link DiffStore#excludeMissing}, but rechecks later in case the files reappear. */
+  void excludeMissing(String volume, DiffStore diffs) throws IOException {
+    diffs.excludeMissing();
+    scheduleRetry(volume, diffs);
+  }
+
+  void scheduleRetry(String volume, DiffStore diffs) {
+    if (!diffs.hasUnreadable() || !rereading.add(diffs)) return;
+    env.fork(
+        "read diffs of " + volume,
+        () -> {
+          try {
+            retryUnreadable(volume, diffs);
+          } finally {
+            rereading.remove(diffs);
+          }
+        });
+  }
+
+  /** Retries with increasing delay until all diffs have been read or are no longer needed. */
+  private void retryUnreadable(String volume, DiffStore diffs) {
+    try {
+      for (Duration delay = RETRY_MIN;
+          !ended.await(delay);
+          delay = ExponentialBackoff.nextDelay(delay, RETRY_MAX)) {
+        if (stores.get(volume) != diffs) return;
+        if (hasUnreadable(volume, diffs)) continue;
+        LOG.info("{}: finished reading all diffs", volume);
+        cleanUp(volume);
+        return;
+      }
+      ended.signal(); // wake the other waiting threads too
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private static boolean hasUnreadable(String volume, DiffStore diffs) {
+    try {
+      return diffs.retryUnreadable();
+    } catch (IOException | UncheckedIOException e) {
+      LOG.warn("{}: {}", volume, e.toString());
+      return true;
+    }
+  }
+
+  Optional<QuietReport> recordQuiet(String volume) {
+    return recordQuiet.latest(volume);
+  }
+
+  @Override
+  public Verdict evaluateOffer(String volume, DiffSidecar offered) throws IOException {
+    return switch (match(volume, offered)) {
+      case DiffPresence.Wanted _ -> Verdict.ACCEPT;
+      case DiffPresence.AlreadyStored _ -> Verdict.HAVE_IT;
+      case DiffPresence.Conflict _ -> Verdict.GID_CONFLICT;
+    };
+  }
+
+  @Override
+  public String describeVerdict(String volume, DiffSidecar offered) throws IOException {
+    return switch (match(volume, offered)) {
+      case DiffPresence.Wanted _ -> "";
+      case DiffPresence.AlreadyStored(String detail) -> detail;
+      case DiffPresence.Conflict(String detail) -> detail;
+    };
+  }
+
+  private DiffPresence match(String volume, DiffSidecar offered) throws IOException {
+    return diffStore(volume).matcher().match(offered, images(volume));
+  }
+
+  /** The cuts at which the volume's images begin. */
+  private List<Cut> images(String volume) {
+    return store.get(volume).images().stream().map(image -> image.base().begin()).toList();
+  }
+
+  @Override
+  public long nextGid(String volume) throws IOException {
+    return diffStore(volume).nextGid();
+  }
+
+  @Override
+  public boolean hasConflictingSession(String volume, LogSession session) throws IOException {
+    ArchiveVolume known = store.get(volume);
+    Optional<LogSession> mine =
+        known.sessions().find(session.number()).filter(one -> !one.uuid().equals(session.uuid()));
+    return mine.isPresent()
+        && (known.sessions().current().equals(mine)
+            || known.isReceiving(mine.get())
+            || !diffStore(volume).ofSession(mine.get()).isEmpty());
+  }
+
+  /** The newest stored cut of this or any later session (rule P3). */
+  public Optional<Cut> newestCut(String volume, LogSession session) throws IOException {
+    Stream<Cut> ends =
+        diffStore(volume)
+            .all()
+            .lastOfEachSpan()
+            .filter(storedDiff ->
+                storedDiff.session().number() > session.number()
+                    || storedDiff.session().uuid().equals(session.uuid()))
+            .map(StoredDiff::end);
+    boolean isOther = hasConflictingSession(volume, session);
+    Stream<Cut> begins =
+        images(volume).stream()
+            .filter(cut ->
+                cut.session() > session.number() || cut.session() == session.number() && !isOther);
+    return Stream.concat(ends, begins)
+        .max(Comparator.comparingInt(Cut::session).thenComparingLong(Cut::gid));
+  }
+
+  @Override
+  public boolean isContradicted(String volume, Cut cut) throws IOException {
+    return diffStore(volume).matcher().isContradicted(cut, images(volume));
+  }
+
+  @Override
+  public boolean isContinuousFrom(String volume, LogSession session, long gid) throws IOException {
+    DiffList diffs = diffStore(volume).ofSession(session);
+    Snap from = Snap.clean(gid);
+    Snap reached = diffs.longestChain(from, Long.MAX_VALUE).stateAfter(from);
+    return diffs.lastOfEachSpan().allMatch(last -> last.fromGid() <= reached.begin());
+  }
+
+  @Override
+  public void recordQuiet(String volume, int session, long gid, Instant at) {
+    recordQuiet.record(volume, new QuietReport(session, gid, at));
+  }
+
+  @Override
+  public IncomingDiff beginReceive(String volume, DiffSidecar offered, ByteBuffer memory)
+      throws IOException {
+    DiffStore diffs = diffStore(volume);
+    DiffDraft draft = diffs.createDraft(memory);
+    return new IncomingDiff() {
+      @Override
+      public void write(long offset, ByteBuffer bytes) throws IOException {
+        draft.write(bytes);
+      }
+
+      @Override
+      public void commit() throws IOException {
+        DiffSidecar rest = diffs.matcher().remainder(offered, images(volume));
+        // If the diff begins at a snapshot that a user asked for, merges must keep that point. This
+        // does not apply to hash backups.
+        diffs.commit(draft, rest, !rest.compared() && !rest.begin().explicit());
+      }
+
+      @Override
+      public void close() throws IOException {
+        draft.close();
+      }
+    };
+  }
+
+  /**
+   * Writes the notes of all images, and deletes unneeded files: images that are not in the
+   * metadata, and diffs that every image already contains. If a file cannot be deleted now, it is
+   * deleted at the next startup.
+   */
+  public void cleanUp(String volume) {
+    cleanUpLock.lock();
+    try {
+      ArchiveVolume now = store.get(volume);
+      if (now.isNew()) return;
+      for (String deleted : ImageFiles.deleteOrphans(store.directory(volume), now))
+        LOG.info("{}: deleted {}, which no point uses", volume, deleted);
+      // A diff may be deleted only after the note records that the image contains it.
+      for (ImageRecord image : now.images()) ImageNoteFile.write(store.directory(volume), image);
+      if (now.state() == ArchiveVolume.State.CLEAR) {
+        forget(volume);
+        return;
+      }
+      OptionalLong needed = neededFrom(now);
+      if (needed.isPresent())
+        diffStore(volume)
+            .deleteUpTo(needed.getAsLong(), "the image at gid %d".formatted(needed.getAsLong()));
+      HashBackupDraft.cleanUp(
+          store.directory(volume), () -> store.get(volume), diffStore(volume).all());
+    } catch (IOException | UncheckedIOException e) {
+      LOG.warn("{}: unneeded files will remain until the next restart: {}", volume, e.toString());
+    } finally {
+      cleanUpLock.unlock();
+    }
+  }
+
+  /**
+   * Drops the cached history of a volume before its directory is renamed.
+   *
+   * @throws StillOpeningException if a background thread is reading the directory. That thread uses
+   *     the path, so after the rename it would read the files of the next volume with this name
+   */
+  public void release(String volume) throws StillOpeningException {
+    try (var _ = openLock.acquire()) {
+      if (openings.containsKey(volume)) throw new StillOpeningException(volume);
+      onRenamed(volume);
+    }
+  }
+
+  /** Call after the rename. Drops any history that was cached again after {@link #release}. */
+  public void onRenamed(String volume) {
+    try (var _ = openLock.acquire()) {
+      openings.remove(volume);
+      stores.remove(volume);
+      recordQuiet.release(volume);
+    }
+  }
+
+  /** Deletes all diffs of a cleared volume. */
+  private void forget(String volume) throws IOException {
+    diffStore(volume).deleteDiffs(diffStore(volume).all(), "nothing (the volume was cleared)");
+    try (var _ = openLock.acquire()) {
+      stores.remove(volume);
+      recordQuiet.remove(volume);
+      store.dropCache(volume);
+      store.directory(volume).delete(DiffStore.DIRECTORY);
+      store.directory(volume).sync();
+    }
+  }
+
+  /**
+   * The gid up to which no image, complete or partial, needs diffs. Empty if there is no complete
+   * image.
+   */
+  private static OptionalLong neededFrom(ArchiveVolume volume) {
+    if (volume.images().isEmpty()) return OptionalLong.empty();
+    LongStream complete = volume.images().stream().mapToLong(image -> image.base().begin().gid());
+    LongStream coming =
+        volume.partial().stream()
+            .flatMap(partial -> partial.origin().stream())
+            .mapToLong(origin -> origin.begin().gid());
+    return LongStream.concat(complete, coming).min();
+  }
+}

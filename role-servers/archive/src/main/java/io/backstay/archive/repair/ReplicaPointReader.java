@@ -1,0 +1,123 @@
+package io.backstay.archive.repair;
+
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Bytes;
+import io.backstay.model.Cut;
+import io.backstay.model.Point;
+import io.backstay.server.ServerContext;
+import io.backstay.wire.Command;
+import io.backstay.wire.Payload;
+import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.Reply;
+import io.backstay.wire.StoredBlocks;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * A point at another archive that contains the data a local image should have. It is used when the
+ * image's checksums are lost: this archive then cannot tell which data is correct, and no other
+ * image has the same data.
+ *
+ * <p>The image was read between two cuts. Where the data differs between these cuts, either version
+ * is acceptable, because the diffs after the image contain all writes between the cuts (rule X4).
+ * The point is held while it is read, so that it is not merged into a later point.
+ */
+final class ReplicaPointReader implements AutoCloseable {
+  /** How long the point is held: longer than healing one image can take. */
+  private static final Duration HOLD_DURATION = Duration.ofDays(30);
+
+  private final ServerContext context;
+  private final String archive;
+  private final String volume;
+  private final String holder;
+  private final long gid;
+  private long zeroesUpTo;
+
+  private ReplicaPointReader(
+      ServerContext context, String archive, String volume, String holder, long gid) {
+    this.context = context;
+    this.archive = archive;
+    this.volume = volume;
+    this.holder = holder;
+    this.gid = gid;
+  }
+
+  /**
+   * @param holder the operation that reads the point
+   * @return empty if that archive has no such point
+   */
+  static Optional<ReplicaPointReader> find(
+      ServerContext context, String archive, String volume, String holder, ImageRecord image)
+      throws BackstayException, IOException, InterruptedException {
+    for (Cut cut : Stream.of(image.base().end(), image.base().begin()).distinct().toList()) {
+      Command ask = Command.ListPoints.of(volume, cut.gid());
+      boolean exists =
+          call(context, archive, ask, Reply.Points.class).points().stream()
+              .filter(Point::clean)
+              .anyMatch(point -> point.gid() == cut.gid() && point.time().equals(cut.time()));
+      if (!exists) continue;
+      ReplicaPointReader found =
+          new ReplicaPointReader(context, archive, volume, holder, cut.gid());
+      call(
+          context,
+          archive,
+          new Command.TakeHold(holder, volume, cut.gid(), HOLD_DURATION),
+          Reply.Done.class);
+      return Optional.of(found);
+    }
+    return Optional.empty();
+  }
+
+  private static <T extends Reply> T call(
+      ServerContext context, String archive, Command command, Class<T> expected)
+      throws BackstayException, IOException, InterruptedException {
+    Reply reply = context.servers().call(archive, command);
+    if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
+    if (!expected.isInstance(reply))
+      throw new IOException("%s answered with %s".formatted(archive, reply.description()));
+    return expected.cast(reply);
+  }
+
+  /**
+   * @param offset a multiple of 64 KiB
+   * @param into filled from position to limit
+   * @return false if the other archive's data is damaged, too
+   */
+  boolean read(long offset, ByteBuffer into) throws IOException, InterruptedException {
+    List<Long> offsets = new ArrayList<>();
+    for (int at = 0; at < into.remaining(); at += Payload.CHECKSUM_BLOCK) offsets.add(offset + at);
+    for (int from = 0; from < offsets.size(); from += ReadBlocks.BLOCKS_MAX) {
+      List<Long> some =
+          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
+      ReadBlocks wanted = new ReadBlocks(volume, gid, Optional.empty(), some);
+      if (!(context.servers().call(archive, wanted) instanceof StoredBlocks found)) return false;
+      zeroesUpTo = found.zeroesUpTo();
+      for (Bytes block : found.blocks()) {
+        if (block.size() != Math.min(Payload.CHECKSUM_BLOCK, into.remaining())) return false;
+        into.put(block.toArray());
+      }
+    }
+    return true;
+  }
+
+  /** After a successful {@link #read}: the end of the run of zeroes that follows the data read. */
+  long zeroesUpTo() {
+    return zeroesUpTo;
+  }
+
+  /** If the hold cannot be released now, it expires later. */
+  @Override
+  public void close() throws InterruptedException {
+    try {
+      context.servers().call(archive, new Command.ReleaseHold(holder, volume));
+    } catch (IOException e) {
+      // the hold will expire by itself
+    }
+  }
+}

@@ -1,0 +1,61 @@
+package io.backstay.archive.repair;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.VerifySourceRequest;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+
+/** Proves that the source has the same data as a point (rule P13). The ledger keeps the result. */
+public record VerifySourceWork(
+    ServerContext context,
+    VolumeMetadataStore<ArchiveVolume> store,
+    DiffStoreRegistry diffStores,
+    PointResolver points)
+    implements OperationTask<ArchiveVolume, VerifySourceRequest> {
+  @Override
+  public ArchiveVolume admit(
+      ArchiveVolume before, Command.StartOperation start, VerifySourceRequest work)
+      throws BackstayException {
+    if (before.record().isPresent()) before.record().get().requireActive();
+    boolean isFed = !before.isLogged() || !isReplica(before);
+    if (isFed) return before;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "this archive receives points only through replication")
+            .attempted("compare %s with its source".formatted(start.volume()))
+            .found(
+                "the volume's log is sent to "
+                    + String.join(", ", before.record().orElseThrow().archives()))
+            .next(
+                "to compare the source with one of those archives: backstay verify %s --source; to check this copy: backstay verify %s --archive %s"
+                    .formatted(start.volume(), start.volume(), context.config().name())));
+  }
+
+  private boolean isReplica(ArchiveVolume volume) {
+    return volume.record().orElseThrow().replicas().contains(context.config().name());
+  }
+
+  @Override
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, VerifySourceRequest work)
+      throws BackstayException, IOException, InterruptedException {
+    WorkResult.SourceVerified proof = new SourceComparer(this, operation, work).verify();
+    return new Completion<>(proof, before -> before.withoutHold(operation.operationId()));
+  }
+
+  @Override
+  public ArchiveVolume onAborted(
+      ArchiveVolume before, LedgerEntry entry, VerifySourceRequest work) {
+    return before.withoutHold(entry.operation());
+  }
+}

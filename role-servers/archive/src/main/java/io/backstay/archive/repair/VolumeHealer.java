@@ -1,0 +1,460 @@
+package io.backstay.archive.repair;
+
+import io.backstay.archive.diffs.DamagedDiffException;
+import io.backstay.archive.diffs.DiffList;
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.ExcludedDiff;
+import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageSidecar;
+import io.backstay.archive.images.SidecarWriter;
+import io.backstay.archive.images.StoredImage;
+import io.backstay.chain.Diff;
+import io.backstay.diff.DiffChecksums;
+import io.backstay.diff.DiffDraft;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Bytes;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.HealRequest;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.transfer.DeviceSink;
+import io.backstay.transfer.ImageRange;
+import io.backstay.volume.RunningOperation;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Message.ImageChunk;
+import io.backstay.wire.Payload;
+import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.Reply;
+import io.backstay.wire.StoredBlocks;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads all diffs and images of a volume and replaces each block that does not match its checksum:
+ *
+ * <pre>
+ *   ask the other archive for the block
+ *   verify it against the local checksum: only a matching block is accepted
+ *   a diff:    write a new file, make it durable, rename it over the damaged one
+ *   an image:  write the block in place, flush
+ * </pre>
+ *
+ * <p>If the checksums of an image are lost, the data comes from the same point at the other archive
+ * ({@link ReplicaPointReader}).
+ */
+final class VolumeHealer {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeHealer.class);
+
+  private static final int NAMED_MAX = 100;
+
+  private final HealWork owner;
+  private final RunningOperation operation;
+  private final HealRequest work;
+  private final String volume;
+  private final ByteBuffer buffer = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
+
+  /** Locations that could not be repaired; only the first few are listed. */
+  private final List<String> unhealedPlaces = new ArrayList<>();
+
+  private long unhealed;
+  private long done;
+  private long healed;
+  private long received;
+  private final List<ImageRecord> supersededImages = new ArrayList<>();
+
+  /** The other archive's point that corresponds to the image being healed. */
+  private Optional<ReplicaPointReader> replica = Optional.empty();
+
+  VolumeHealer(HealWork owner, RunningOperation operation, HealRequest work) {
+    this.owner = owner;
+    this.operation = operation;
+    this.work = work;
+    this.volume = operation.volume();
+  }
+
+  WorkResult.Healed heal() throws BackstayException, IOException, InterruptedException {
+    DiffStore diffs = owner.diffStores().diffStore(volume);
+    List<ImageRecord> images = owner.store().get(volume).images();
+    operation.step(
+        "verifying stored data against its checksums",
+        diffs.all().bytes() + images.stream().mapToLong(image -> image.point().sizeBytes()).sum());
+    operation.beginAttemptAt(0);
+    // Fetch each span from the current list, which may change during the hours that a heal can
+    // take.
+    for (long gid = -1, last = diffs.nextGid(); ; ) {
+      DiffList next = diffs.all().endingBetween(gid, last).nextBatch();
+      if (next.isEmpty()) break;
+      gid = next.lastOfEachSpan().mapToLong(StoredDiff::toGid).max().orElseThrow();
+      for (StoredDiff storedDiff : List.copyOf(next)) heal(diffs, storedDiff);
+    }
+    for (ImageRecord image : images) heal(image);
+    if (!unhealedPlaces.isEmpty()) throw stillDamagedError();
+    List<ExcludedDiff> missing = owner.points().missingDiffs(volume);
+    if (!missing.isEmpty()) throw incompleteError(missing);
+    return new WorkResult.Healed(work.from(), healed, received, operation.elapsedSeconds());
+  }
+
+  private void recordProgress(long bytes) throws BackstayException {
+    done += bytes;
+    operation.onDurable(done);
+    operation.throwIfStopped();
+  }
+
+  private void recordUnhealed(String place) {
+    unhealed++;
+    if (unhealedPlaces.size() < NAMED_MAX) unhealedPlaces.add(place);
+  }
+
+  private String self() {
+    return owner.context().config().name();
+  }
+
+  private BackstayException stillDamagedError() {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.CORRUPT, "some data is still damaged")
+            .attempted("heal %s using data from %s".formatted(volume, work.from()))
+            .found(
+                "healed: %d blocks of 64 KiB; not available from %s: %s"
+                    .formatted(healed, work.from(), String.join("; ", unhealedPlaces)))
+            .next(
+                "run 'backstay backup full %s --archive %s'; points that depend on the damaged data will remain damaged"
+                    .formatted(volume, self())));
+  }
+
+  /** Healing cannot repair a diff that has lost its checksums or all its data. */
+  private BackstayException incompleteError(List<ExcludedDiff> missing) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.PARTIAL_FAILURE, "some diffs are missing or completely unreadable")
+            .attempted("heal %s using data from %s".formatted(volume, work.from()))
+            .found(
+                "healed: %d blocks of 64 KiB; %s"
+                    .formatted(healed, ExcludedDiff.describe(missing, Diff::toString)))
+            .next(
+                "run 'backstay replicate %s --to %s --archive %s', then retry this command"
+                    .formatted(volume, self(), work.from())));
+  }
+
+  /** The blocks from the other archive that match the stored checksum, by offset. */
+  private TreeMap<Long, ByteBuffer> fetchBlocks(
+      long gid, Optional<String> diff, TreeMap<Long, Integer> checksums)
+      throws BackstayException, IOException, InterruptedException {
+    TreeMap<Long, ByteBuffer> right = new TreeMap<>();
+    List<Long> offsets = List.copyOf(checksums.keySet());
+    for (int from = 0; from < offsets.size(); from += ReadBlocks.BLOCKS_MAX) {
+      List<Long> some =
+          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
+      List<Bytes> blocks = fetchBlocks(new ReadBlocks(volume, gid, diff, some)).blocks();
+      for (int i = 0; i < some.size(); i++) {
+        ByteBuffer block = ByteBuffer.wrap(blocks.get(i).toArray());
+        received += block.remaining();
+        if (block.hasRemaining() && Payload.checksumsOf(block)[0] == checksums.get(some.get(i)))
+          right.put(some.get(i), block);
+      }
+      operation.throwIfStopped();
+    }
+    return right;
+  }
+
+  private StoredBlocks fetchBlocks(ReadBlocks wanted)
+      throws BackstayException, IOException, InterruptedException {
+    return switch (owner.context().servers().call(work.from(), wanted)) {
+      case StoredBlocks blocks -> blocks;
+      case Reply.Refused refused -> throw new BackstayException(refused.error());
+      case Reply other ->
+          throw new IOException("%s answered with %s".formatted(work.from(), other.description()));
+    };
+  }
+
+  // ---- diffs
+
+  private void heal(DiffStore diffs, StoredDiff storedDiff)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<DiffStore.Pin> pinned = diffs.pin(List.of(storedDiff));
+    if (pinned.isEmpty()) return;
+    try (DiffStore.Pin pin = pinned.get();
+        BlockDevice device = pin.open(storedDiff)) {
+      DiffSidecar sidecar = pin.sidecar(storedDiff);
+      long before = unhealed;
+      if (!isIntact(device, sidecar)) replace(diffs, storedDiff, device, sidecar);
+      if (unhealed == before) owner.scrubber().onHealed(volume, storedDiff);
+    } catch (DamagedDiffException e) {
+      diffs.exclude(storedDiff, e.getMessage());
+    }
+    recordProgress(storedDiff.fileBytes());
+  }
+
+  private boolean isIntact(BlockDevice device, DiffSidecar sidecar)
+      throws BackstayException, IOException {
+    if (device.sizeBytes() < sidecar.fileBytes()) return false;
+    DiffChecksums checksums = new DiffChecksums(sidecar);
+    try {
+      for (int block = 0; offset(block) < sidecar.fileBytes(); block++) {
+        operation.throwIfStopped();
+        int expected = checksums.checksumOf(block, device::read);
+        if (!matchesChecksum(device, offset(block), sidecar.fileBytes(), expected)) return false;
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.warn("{}: {}: {}", volume, device, e.toString());
+      return false;
+    }
+  }
+
+  private static long offset(int block) {
+    return (long) block * Payload.CHECKSUM_BLOCK;
+  }
+
+  private boolean matchesChecksum(BlockDevice device, long offset, long fileBytes, int checksum)
+      throws IOException {
+    int length = (int) Math.min(Payload.CHECKSUM_BLOCK, fileBytes - offset);
+    if (offset + length > device.sizeBytes()) return false;
+    try {
+      device.read(offset, buffer.clear().limit(length));
+    } catch (IOException e) {
+      LOG.warn("{}: {} at byte {}: {}", volume, device, offset, e.toString());
+      return false;
+    }
+    return Payload.checksumsOf(buffer.flip())[0] == checksum;
+  }
+
+  /** Writes a new file a few blocks at a time, so that memory use is bounded. */
+  private void replace(
+      DiffStore diffs, StoredDiff storedDiff, BlockDevice device, DiffSidecar sidecar)
+      throws BackstayException, IOException, InterruptedException {
+    owner.store().directory(volume).requireSpace(sidecar.fileBytes());
+    DiffRepair repair = new DiffRepair(device, sidecar);
+    try (BufferPool.Lease lease = owner.context().bufferPool().acquire();
+        DiffDraft draft = diffs.createDraft(lease.buffer())) {
+      for (int block = 0; offset(block) < sidecar.fileBytes(); block += ReadBlocks.BLOCKS_MAX) {
+        List<ByteBuffer> blocks = repair.readBlocks(block, ReadBlocks.BLOCKS_MAX);
+        if (repair.lost == 0) for (ByteBuffer one : blocks) draft.write(one);
+      }
+      if (repair.lost > 0) {
+        recordUnhealed("%d blocks of %s".formatted(repair.lost, storedDiff.diff().fileName()));
+        return;
+      }
+      diffs.heal(storedDiff, draft);
+    }
+    healed += repair.fetched;
+    LOG.info("{}: {} is healed: {} blocks", volume, storedDiff, repair.fetched);
+  }
+
+  /** Supplies the correct blocks of a wdiff, from the local file or else from the other archive. */
+  private final class DiffRepair {
+    private final BlockDevice device;
+    private final DiffSidecar sidecar;
+    private final DiffChecksums checksums;
+    private int fetched;
+    private int lost;
+
+    /** The most recently used block of the wdiff's table, with its number. */
+    private Map.Entry<Integer, List<ByteBuffer>> table = Map.entry(-1, List.of());
+
+    DiffRepair(BlockDevice device, DiffSidecar sidecar) {
+      this.device = device;
+      this.sidecar = sidecar;
+      this.checksums = new DiffChecksums(sidecar);
+    }
+
+    /** Reads blocks up to the end of the file. Omits blocks that are damaged at every archive. */
+    List<ByteBuffer> readBlocks(int first, int count)
+        throws BackstayException, IOException, InterruptedException {
+      TreeMap<Long, ByteBuffer> right = new TreeMap<>();
+      TreeMap<Long, Integer> damaged = new TreeMap<>();
+      for (int block = first;
+          block < first + count && offset(block) < sidecar.fileBytes();
+          block++) {
+        Optional<Integer> expected = expectedChecksum(block);
+        if (expected.isEmpty()) lost++;
+        else if (matchesChecksum(device, offset(block), sidecar.fileBytes(), expected.get()))
+          right.put(offset(block), ByteBuffer.allocate(buffer.remaining()).put(buffer).flip());
+        else damaged.put(offset(block), expected.get());
+      }
+      TreeMap<Long, ByteBuffer> remote =
+          fetchBlocks(sidecar.endCut().gid(), Optional.of(sidecar.fileName()), damaged);
+      fetched += remote.size();
+      lost += damaged.size() - remote.size();
+      right.putAll(remote);
+      operation.throwIfStopped();
+      return List.copyOf(right.values());
+    }
+
+    /** The block's checksum; empty if its table block is damaged at every archive. */
+    private Optional<Integer> expectedChecksum(int block)
+        throws BackstayException, IOException, InterruptedException {
+      Optional<Integer> needed = checksums.tableBlock(block);
+      if (needed.isPresent() && !needed.get().equals(table.getKey()))
+        table = Map.entry(needed.get(), readBlocks(needed.get(), 1));
+      if (needed.isPresent() && table.getValue().isEmpty()) return Optional.empty();
+      return Optional.of(
+          checksums.checksumOf(
+              block, (_, into) -> into.put(table.getValue().getFirst().duplicate())));
+    }
+  }
+
+  // ---- images
+
+  private void heal(ImageRecord image) throws BackstayException, IOException, InterruptedException {
+    long sizeBytes = image.point().sizeBytes();
+    boolean isLost = isLost(image);
+    long before = unhealed;
+    int named = unhealedPlaces.size();
+    ImageFiles files =
+        isLost
+            ? ImageFiles.openToHeal(owner.store().directory(volume), image.serial(), sizeBytes)
+            : ImageFiles.open(owner.store().directory(volume), image.serial(), sizeBytes);
+    try (StoredImage stored = new StoredImage(files)) {
+      for (long offset = 0; offset < sizeBytes; ) {
+        long next = stored.nextData(offset);
+        if (next == offset) next = heal(image, files, stored, offset);
+        recordProgress(next - offset);
+        offset = next;
+      }
+      files.image().flush();
+      files.sidecar().flush();
+      if (isLost && unhealed == before) files.sidecar().endHealing();
+    } finally {
+      if (replica.isPresent()) replica.get().close();
+      replica = Optional.empty();
+    }
+    owner.points().lostImages().recheck(volume);
+    if (unhealed == before) owner.scrubber().onHealed(volume, image);
+    if (!isLost || unhealed == before) return;
+    if (owner.isReplaced(volume, image)) {
+      unhealedPlaces.subList(named, unhealedPlaces.size()).clear();
+      supersededImages.add(image);
+    }
+  }
+
+  /**
+   * Unrepairable images that a later image has superseded. Their files are quarantined, because the
+   * data cannot be verified without checksums.
+   */
+  List<ImageRecord> supersededImages() {
+    return supersededImages;
+  }
+
+  private boolean isLost(ImageRecord image) throws IOException {
+    try {
+      ImageFiles.requireComplete(owner.store().directory(volume), image);
+      return false;
+    } catch (CorruptImageException e) {
+      LOG.info("{}: {} is created again: {}", volume, image, e.getMessage());
+      return true;
+    }
+  }
+
+  /** Heals the range at this offset, and returns the position to continue from. */
+  private long heal(ImageRecord image, ImageFiles files, StoredImage stored, long offset)
+      throws BackstayException, IOException, InterruptedException {
+    long end = Math.min(offset + ImageChunk.RANGE_BYTES, stored.sizeBytes());
+    Optional<ImageSidecar.Entry> entry;
+    try {
+      entry = stored.storedChecksums(offset);
+    } catch (CorruptImageException e) {
+      if (isReplaced(image, files, offset)) return recordHoles(files, end);
+      recordUnhealed("image %d at byte %d".formatted(image.serial(), offset));
+      // Holes can be confirmed only if the other archive has the same point.
+      return replica.isEmpty() ? nextWritten(files, end, stored.sizeBytes()) : end;
+    }
+    if (entry.isPresent()) healBlocks(image, files, entry.get(), offset);
+    return end;
+  }
+
+  /**
+   * Records ranges as holes, starting at this offset, until either the other archive or the image
+   * file has data. Returns the offset where it stopped.
+   */
+  private long recordHoles(ImageFiles files, long offset) throws IOException {
+    long end = nextWritten(files, offset, replica.orElseThrow().zeroesUpTo());
+    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
+      entries.putHoles(
+          Math.ceilDiv(offset, ImageChunk.RANGE_BYTES), Math.ceilDiv(end, ImageChunk.RANGE_BYTES));
+    }
+    return end;
+  }
+
+  /** The first range with data in the image file, searching from {@code offset} to the limit. */
+  private static long nextWritten(ImageFiles files, long offset, long limit) throws IOException {
+    if (offset >= Math.min(limit, files.sizeBytes())) return offset;
+    long next = Math.min(limit, files.image().nextDataOffset(offset));
+    return next >= files.sizeBytes() ? files.sizeBytes() : next - next % ImageChunk.RANGE_BYTES;
+  }
+
+  private void healBlocks(
+      ImageRecord image, ImageFiles files, ImageSidecar.Entry entry, long offset)
+      throws BackstayException, IOException, InterruptedException {
+    TreeMap<Long, Integer> damaged = new TreeMap<>();
+    for (int i = 0, next = 0; next < entry.checksums().length; i++) {
+      if ((entry.dataBlocks() >>> i & 1) == 0) continue;
+      long block = offset + (long) i * Payload.CHECKSUM_BLOCK;
+      int expected = entry.checksums()[next++];
+      if (!matchesChecksum(files.image(), block, files.sizeBytes(), expected))
+        damaged.put(block, expected);
+    }
+    if (damaged.isEmpty()) return;
+    var right = fetchBlocks(image.base().begin().gid(), Optional.empty(), damaged);
+    right.forEach((at, block) -> LOG.info("{}: healed image {} at offset {}", volume, image, at));
+    for (var one : right.entrySet())
+      files.image().write(one.getKey(), buffer.clear().put(one.getValue()).flip());
+    healed += right.size();
+    damaged.keySet().removeAll(right.keySet());
+    // A dirty image contains some of the writes made during its transfer, so the images of two
+    // archives
+    // may differ there.
+    boolean mayDiffer = !image.base().begin().equals(image.base().end());
+    if (!damaged.isEmpty() && !(mayDiffer && isReplaced(image, files, offset)))
+      recordUnhealed("image %d at byte %s".formatted(image.serial(), damaged.keySet()));
+  }
+
+  /** Replaces a range and its checksums from the other archive's copy of the point. */
+  private boolean isReplaced(ImageRecord image, ImageFiles files, long offset)
+      throws BackstayException, IOException, InterruptedException {
+    if (replica.isEmpty())
+      replica =
+          ReplicaPointReader.find(
+              owner.context(), work.from(), volume, operation.operationId(), image);
+    if (replica.isEmpty()) return false;
+    int length = (int) Math.min(ImageChunk.RANGE_BYTES, image.point().sizeBytes() - offset);
+    owner.store().directory(volume).requireSpace(length);
+    BufferPool.Lease lease = owner.context().bufferPool().acquire();
+    ByteBuffer bytes = lease.buffer().clear().limit(length);
+    ImageRange range = null;
+    try {
+      if (!replica.get().read(offset, bytes)) return false;
+      range = ImageRange.of(offset, bytes.flip(), lease);
+    } finally {
+      if (!(range instanceof ImageRange.Chunk)) lease.close();
+    }
+    received += length;
+    healed += Payload.blockCount(length);
+    long number = offset / ImageChunk.RANGE_BYTES;
+    DeviceSink sink = new DeviceSink(files.image(), DeviceSink.InitialContent.ANYTHING);
+    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
+      if (range instanceof ImageRange.Chunk(ImageChunk chunk, Payload payload)) {
+        try (payload) {
+          sink.write(chunk, payload.bytes());
+          entries.put(number, chunk, payload.checksums());
+        }
+      } else {
+        sink.zero(offset, length);
+        entries.putHoles(number, number + 1);
+      }
+      // After a power loss, blocks that were not yet durable fail their checksums, so the damage is
+      // detected again.
+    }
+    return true;
+  }
+}

@@ -1,0 +1,48 @@
+package io.backstay.archive.retention;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.model.Point;
+import io.backstay.model.RemovalDecision;
+import io.backstay.model.VolumeRecord;
+import io.backstay.seam.SourceIdentity;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * Ensures that a VM's backup moment is kept for all of its disks or for none (rule V1). Otherwise,
+ * each disk could have points although the VM as a whole could not be restored.
+ */
+final class VmBackupRetention {
+  private VmBackupRetention() {}
+
+  static List<ArchiveVolume> siblingDisks(ArchiveVolume volume, List<ArchiveVolume> all) {
+    Optional<String> vm = vm(volume);
+    if (vm.isEmpty()) return List.of();
+    return all.stream()
+        .filter(one -> !one.volume().equals(volume.volume()) && vm(one).equals(vm))
+        .toList();
+  }
+
+  private static Optional<String> vm(ArchiveVolume volume) {
+    return volume.record().map(VolumeRecord::source).flatMap(SourceIdentity::vmId);
+  }
+
+  /**
+   * Returns a function that gives a reason to keep each point whose moment another disk keeps.
+   *
+   * @param other name of the other disk's volume
+   * @param decisions the decision for each of that volume's points
+   */
+  static Function<Point, Optional<String>> keepReasons(
+      String other, Iterable<RemovalDecision> decisions) {
+    Set<Instant> retained = new HashSet<>();
+    for (RemovalDecision decision : decisions)
+      if (decision.isRetained()) retained.add(decision.time());
+    Optional<String> reason = Optional.of("taken at the same time as a retained point of " + other);
+    return point -> retained.contains(point.time()) ? reason : Optional.empty();
+  }
+}

@@ -1,0 +1,263 @@
+package io.backstay.archive.retention;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.points.DiffStoreRegistry;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Names;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.pool.NoRedundancyException;
+import io.backstay.seam.CloseableLock;
+import io.backstay.seam.NoSpaceException;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.DeletionMarker;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.CatalogView;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Volumes that an operator has cleared. Their points are kept for 7 days, so that neither a mistake
+ * nor a stolen key can destroy them immediately (rule U13). During that time, each exists under a
+ * new name, such as "vol0~2026-12-23", and its points can be restored. If the disk fills up, the
+ * oldest cleared volumes are purged early.
+ */
+public final class VolumeTrash {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeTrash.class);
+
+  /** Minimum time before a purge, so operators can notice that someone else cleared a volume. */
+  private static final Duration PURGE_MIN_AGE = Duration.ofDays(1);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+  private final RemovalValidator removal;
+  private final CloseableLock deleteLock = new CloseableLock();
+
+  public VolumeTrash(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+    this.removal = new RemovalValidator(context);
+    context.dataDirectory().onDiskFull(this::deleteOldest);
+  }
+
+  // ---- clearing
+
+  /**
+   * Renames the volume, keeping all its points. Idempotent.
+   *
+   * @param operation the operation that clears the volume
+   * @return the renamed volume
+   * @throws IOException while one of its points is being read or is held
+   */
+  public ArchiveVolume moveToTrash(String volume, String operation)
+      throws BackstayException, IOException {
+    Optional<ArchiveVolume> retained = trashedBy(operation);
+    if (retained.isPresent()) return retained.get();
+    Instant now = context.holdClock().now();
+    store.update(volume, before -> before.withDeletion(DeletionMarker.of(operation, now)));
+    diffStores.release(volume);
+    String day = now.atOffset(ZoneOffset.UTC).toLocalDate().toString();
+    String trashed =
+        store.quarantine(
+            volume,
+            day,
+            before -> {
+              requireUnused(before);
+              return before.clear();
+            });
+    // A transfer that was still running may have reopened the diffs.
+    diffStores.onRenamed(volume);
+    LOG.info("{}: cleared; its points are kept as {}", volume, trashed);
+    return store.get(trashed);
+  }
+
+  /**
+   * Refuses to purge a volume within a day of clearing it. Otherwise, an attacker with a stolen key
+   * could destroy the volume with just one more command.
+   */
+  public void requirePurgeable(ArchiveVolume volume) throws BackstayException {
+    if (!volume.isDeleted()) return;
+    Instant from = volume.deletion().orElseThrow().at().plus(PURGE_MIN_AGE);
+    if (context.holdClock().isExpired(from)) return;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.LOCKED, "the volume was cleared less than a day ago")
+            .attempted("delete %s for good".formatted(volume.volume()))
+            .found("it can be purged after " + from)
+            .next("no action needed; the space is reclaimed sooner if the disk fills up"));
+  }
+
+  /** The volume that this operation cleared and renamed. */
+  public Optional<ArchiveVolume> trashedBy(String operation) {
+    return all().stream()
+        .filter(volume -> volume.deletion().orElseThrow().operation().equals(operation))
+        .findFirst();
+  }
+
+  private void requireUnused(ArchiveVolume volume) throws IOException {
+    removal.requireStillNotHeld(RemovalValidator.withoutReplicaHolds(volume), gid -> true);
+    if (points.open().oldestGidInUse(volume.volume()).isPresent())
+      throw new IOException("a point of %s is being read".formatted(volume.volume()));
+  }
+
+  /** All volumes that can be undeleted, oldest first. */
+  private List<ArchiveVolume> all() {
+    return store.all().stream()
+        .filter(ArchiveVolume::isDeleted)
+        .sorted(Comparator.comparing(volume -> volume.deletion().orElseThrow().at()))
+        .toList();
+  }
+
+  // ---- undeleting
+
+  /**
+   * Undeletes a cleared volume's points if the record belongs to that volume. A different volume
+   * with the same name has a different {@code born} value (rule R0).
+   */
+  public void undelete(SignedContent signed, VolumeRecord record) throws IOException {
+    try (var _ = deleteLock.acquire()) {
+      Optional<ArchiveVolume> retained =
+          all().reversed().stream()
+              .filter(volume -> Names.originalVolume(volume.volume()).equals(record.volume()))
+              .filter(volume ->
+                  volume.record().orElseThrow().createdVersion().equals(record.createdVersion()))
+              .findFirst();
+      if (retained.isEmpty()) return;
+      String trashed = retained.get().volume();
+      requireUnused(retained.get());
+      diffStores.release(trashed);
+      diffStores.release(record.volume());
+      store.unquarantine(
+          trashed,
+          record.volume(),
+          (before, since) -> {
+            ArchiveVolume again = before.withQuarantineName(record.volume()).orElseThrow();
+            return again
+                .withNewerRecord(signed, record)
+                .withLedger(again.ledger().mergeAfterUndelete(since.ledger()));
+          });
+      diffStores.onRenamed(trashed);
+      LOG.info("{}: its points were undeleted from {}", record.volume(), trashed);
+    }
+  }
+
+  // ---- purging
+
+  /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
+  public void purgeExpired(CatalogView now) {
+    for (ArchiveVolume volume : all())
+      if (context.holdClock().isExpired(volume.deletion().orElseThrow().until())
+          && !isUndeleted(volume, now)) delete(volume, "its undelete period has expired");
+    reclaimSpace();
+  }
+
+  /** Whether an operator undeleted the volume while this archive was offline. */
+  private static boolean isUndeleted(ArchiveVolume volume, CatalogView now) {
+    VolumeRecord record = now.volumes().get(Names.originalVolume(volume.volume()));
+    return record != null
+        && record.createdVersion().equals(volume.record().orElseThrow().createdVersion());
+  }
+
+  /** Purges the oldest deleted data if the disk is full, regardless of what filled it. */
+  public void reclaimSpace() {
+    try {
+      context.dataDirectory().requireSpace(0);
+    } catch (NoRedundancyException e) {
+      LOG.debug("nothing is purged while disks are missing: {}", e.getMessage());
+    } catch (NoSpaceException e) {
+      LOG.debug("no cleared volumes are left to purge to free space: {}", e.getMessage());
+    } catch (IOException e) {
+      LOG.warn("cannot determine whether the disk is full", e);
+    }
+  }
+
+  /** Returns whether there was anything to delete. */
+  private boolean deleteOldest() {
+    for (ArchiveVolume volume : all()) if (delete(volume, "the disk is full")) return true;
+    List<DeletedPoint> deleted = new ArrayList<>();
+    for (ArchiveVolume volume : store.all())
+      volume
+          .deletedPoints()
+          .forEach((gid, value) -> deleted.add(new DeletedPoint(volume.volume(), gid, value.at())));
+    deleted.sort(Comparator.comparing(DeletedPoint::at));
+    for (DeletedPoint point : deleted) if (delete(point)) return true;
+    return false;
+  }
+
+  private record DeletedPoint(String volume, long gid, Instant at) {}
+
+  /**
+   * Deletes the image of a deleted point, unless other points need the image. A point between two
+   * diffs is kept, because freeing its space requires a merge.
+   */
+  private boolean delete(DeletedPoint point) {
+    try (var _ = deleteLock.acquire()) {
+      int before = store.get(point.volume).images().size();
+      int after = store.change(point.volume, now -> without(now, point.gid)).images().size();
+      if (after >= before) return false;
+      diffStores.cleanUp(point.volume);
+      LOG.info(
+          "{}: point {} was permanently deleted because the disk is full", point.volume, point.gid);
+      return true;
+    } catch (BackstayException | IOException e) {
+      LOG.warn("{}: point {} cannot be removed: {}", point.volume, point.gid, e.getMessage());
+      return false;
+    }
+  }
+
+  private ArchiveVolume without(ArchiveVolume now, long gid) throws BackstayException, IOException {
+    removal.requireStillNotHeld(now, held -> held == gid);
+    RestorablePoints restorables = points.restorablePoints(now);
+    Set<Long> needed = restorables.imageSerials(one -> one != gid);
+    List<ImageRecord> images =
+        now.images().stream()
+            .filter(image -> image.point().gid() != gid || needed.contains(image.serial()))
+            .toList();
+    return images.size() == now.images().size()
+        ? now
+        : DeletePointWork.undelete(now.withLedger(images), gid);
+  }
+
+  /** Returns false if the volume is in use or already gone. */
+  private boolean delete(ArchiveVolume volume, String reason) {
+    String name = volume.volume();
+    try (var _ = deleteLock.acquire()) {
+      if (!store.get(name).isDeleted()) return false;
+      store.change(
+          name,
+          before -> {
+            requireUnused(before);
+            return before.clear();
+          });
+      diffStores.cleanUp(name);
+      diffStores.release(name);
+      store.deleteQuarantined(name);
+      LOG.info("{}: permanently deleted because {}", name, reason);
+      return true;
+    } catch (BackstayException | IOException e) {
+      LOG.warn("{}: cannot be deleted right now: {}", name, e.getMessage());
+      return false;
+    }
+  }
+}

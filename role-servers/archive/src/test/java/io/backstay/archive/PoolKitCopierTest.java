@@ -1,0 +1,43 @@
+package io.backstay.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ErasureScheme;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.server.ServerProcess;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.MemoryMounts;
+import io.backstay.wire.PoolInfo;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class PoolKitCopierTest {
+  @Test
+  void aHangingDiskDoesNotKeepTheKitFromTheOthers() throws Exception {
+    MemoryMounts mounts = new MemoryMounts();
+    List<PoolInfo.Disk> disks = new ArrayList<>();
+    for (String path : List.of("/d0", "/d1")) {
+      mounts.mount(path);
+      mounts.create(path);
+      disks.add(new PoolInfo.Disk(path, PoolInfo.DiskState.HEALTHY, 0, 0, 0, 0, ""));
+    }
+    Directory server = new MemoryDisk().directory("/a0");
+    server.writeAtomically(ServerProcess.KIT_FILE, new byte[] {1});
+    CompletableFuture<Boolean> secondReached =
+        new CompletableFuture<Boolean>().completeOnTimeout(false, 30, TimeUnit.SECONDS);
+    mounts.beforeEachOperation((path, operation) -> {
+      if (path.equals("/d0")) secondReached.join();
+      else if (operation.contains(ServerProcess.KIT_FILE)) secondReached.complete(true);
+    });
+
+    new PoolKitCopier(server, Optional::empty, mounts, Env.system())
+        .update(new PoolInfo(ErasureScheme.DEFAULT, PoolInfo.State.HEALTHY, "", 2, disks, null));
+
+    assertThat(secondReached.join()).isTrue();
+  }
+}

@@ -1,0 +1,351 @@
+package io.backstay.archive.export;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.nbd.ContentId;
+import io.backstay.nbd.Export;
+import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.MemoryEndpoint;
+import io.backstay.nbd.WaitingClient;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.server.CrashLoopBreaker;
+import io.backstay.twin.FileDamage;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.ProcessDiedError;
+import io.backstay.wire.Command;
+import io.backstay.wire.ExportInfo;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+@Timeout(60)
+class PointExportRegistryTest {
+  private static final Command.OpenExport READ_ONLY =
+      new Command.OpenExport("vol0", 7, "reading", false);
+  private static final Command.OpenExport WRITABLE =
+      new Command.OpenExport("vol0", 7, "writing", true);
+
+  private final MemoryDisk disk = new MemoryDisk();
+  private LendingArchive archive = new LendingArchive(disk);
+  private MemoryEndpoint endpoint;
+  private Env env = Env.system();
+  private PointExportRegistry exports;
+
+  @BeforeEach
+  void start() throws IOException {
+    endpoint = new MemoryEndpoint();
+    start(endpoint);
+  }
+
+  private void start(ExportEndpoint at) throws IOException {
+    CrashLoopBreaker crashes = new CrashLoopBreaker(disk.directory("/state"), Env.system());
+    crashes.load();
+    exports =
+        new PointExportRegistry(
+            disk.directory("/state"),
+            disk.devices(),
+            disk.sharedMemories(),
+            env,
+            at,
+            crashes,
+            archive,
+            24);
+    exports.start();
+  }
+
+  private WaitingClient client(String name) {
+    while (endpoint.export(name) == null) Thread.onSpinWait();
+    return new WaitingClient(endpoint.export(name));
+  }
+
+  private List<String> names() {
+    return exports.list(Optional.empty()).stream().map(ExportInfo::name).toList();
+  }
+
+  private List<String> ownDirectories() throws IOException {
+    return disk.directory("/state/export-files").list();
+  }
+
+  private ErrorCode refusal(Command.OpenExport wanted) {
+    ErrorCode[] code = new ErrorCode[1];
+    assertThatThrownBy(() -> exports.open(wanted))
+        .isInstanceOfSatisfying(BackstayException.class, e -> code[0] = e.error().code());
+    return code[0];
+  }
+
+  @Test
+  void anOpenedPointIsServedAndHeldUntilItIsClosed() throws Exception {
+    ExportInfo info = exports.open(READ_ONLY);
+    assertThat(info.nbdUri()).contains("memory:reading");
+    assertThat(info.error()).isEmpty();
+    assertThat(client("reading").read(0, 4096)).isEqualTo(archive.point.bytes(0, 4096));
+    assertThat(archive.holds()).hasToString("{hold-reading=7}");
+    exports.close(new Command.CloseExport("vol0", "reading"));
+    assertThat(endpoint.export("reading")).isNull();
+    assertThat(archive.holds()).isEmpty();
+    assertThat(names()).isEmpty();
+    exports.close(new Command.CloseExport("vol0", "reading"));
+  }
+
+  @Test
+  void writesSurviveARestartAndAreDeletedWhenTheExportIsClosed() throws Exception {
+    exports.open(WRITABLE);
+    exports.open(READ_ONLY);
+    byte[] bytes = new byte[4096];
+    Arrays.fill(bytes, (byte) 9);
+    assertThat(client("writing").write(512, bytes, false)).isZero();
+    disk.processDeath();
+    start();
+    assertThat(client("writing").read(512, 4096)).isEqualTo(bytes);
+    assertThat(client("reading").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
+    assertThat(exports.open(WRITABLE).nbdUri()).contains("memory:writing");
+    exports.close(new Command.CloseExport("vol0", "writing"));
+    assertThat(ownDirectories()).isEmpty();
+    exports.open(WRITABLE);
+    assertThat(client("writing").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
+  }
+
+  /** The holds on the points show which exports existed. */
+  @ParameterizedTest
+  @EnumSource(FileDamage.class)
+  void aDamagedListOfExportsIsRebuilt(FileDamage damage) throws Exception {
+    exports.open(WRITABLE);
+    exports.open(READ_ONLY);
+    byte[] bytes = new byte[4096];
+    Arrays.fill(bytes, (byte) 9);
+    assertThat(client("writing").write(512, bytes, false)).isZero();
+    disk.processDeath();
+    damage.on(disk.directory("/state"), "exports");
+    start();
+    assertThat(client("writing").read(512, 4096)).isEqualTo(bytes);
+    assertThat(client("reading").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
+    exports.close(new Command.CloseExport("vol0", "writing"));
+    assertThat(archive.holds()).hasToString("{hold-reading=7}");
+  }
+
+  /** Rule X10. */
+  @Test
+  void twoExportsOfOnePointAreIndependentAndEachHoldsIt() throws Exception {
+    Command.OpenExport other = new Command.OpenExport("vol0", 7, "other", true);
+    exports.open(WRITABLE);
+    exports.open(other);
+    byte[] bytes = new byte[4096];
+    Arrays.fill(bytes, (byte) 9);
+    assertThat(client("writing").write(0, bytes, false)).isZero();
+    assertThat(client("other").read(0, 4096)).isEqualTo(archive.point.bytes(0, 4096));
+    assertThat(archive.holds()).hasToString("{hold-other=7, hold-writing=7}");
+    exports.close(new Command.CloseExport("vol0", "writing"));
+    assertThat(archive.holds()).hasToString("{hold-other=7}");
+    assertThat(client("other").read(0, 4096)).isEqualTo(archive.point.bytes(0, 4096));
+  }
+
+  @Test
+  void aCleanShutdownMakesWritesDurable() throws Exception {
+    exports.open(WRITABLE);
+    assertThat(client("writing").write(0, new byte[8192], false)).isZero();
+    exports.stop();
+    assertThat(endpoint.export("writing")).isNull();
+    disk.powerLoss(new Random(1));
+    start();
+    assertThat(client("writing").read(0, 8192)).isEqualTo(new byte[8192]);
+  }
+
+  @Test
+  void namesAreUniqueAndARepeatedRequestReturnsTheSameExport() throws Exception {
+    ExportInfo first = exports.open(READ_ONLY);
+    assertThat(exports.open(READ_ONLY)).isEqualTo(first);
+    assertThat(refusal(new Command.OpenExport("vol0", 7, "reading", true)))
+        .isEqualTo(ErrorCode.ALREADY_EXISTS);
+    assertThat(refusal(new Command.OpenExport("vol0", 8, "reading", false)))
+        .isEqualTo(ErrorCode.ALREADY_EXISTS);
+    assertThatThrownBy(() -> exports.close(new Command.CloseExport("vol1", "reading")))
+        .isInstanceOf(BackstayException.class);
+    assertThat(names()).containsExactly("reading");
+  }
+
+  @Test
+  void exportingAMissingPointLeavesNothingBehind() throws Exception {
+    assertThat(refusal(new Command.OpenExport("vol0", 8, "x", true)))
+        .isEqualTo(ErrorCode.POINT_NOT_FOUND);
+    assertThat(names()).isEmpty();
+    assertThat(ownDirectories()).isEmpty();
+  }
+
+  @Test
+  void theNumberOfOpenExportsIsLimited() throws Exception {
+    for (int i = 0; i < PointExportRegistry.EXPORTS_MAX; i++)
+      exports.open(new Command.OpenExport("vol0", 7, "x" + i, false));
+    assertThat(refusal(READ_ONLY)).isEqualTo(ErrorCode.WRONG_STATE);
+    exports.close(new Command.CloseExport("vol0", "x3"));
+    exports.open(READ_ONLY);
+  }
+
+  @Test
+  void onlyTheVolumesExportsAreListed() throws Exception {
+    exports.open(READ_ONLY);
+    assertThat(exports.list(Optional.of("vol0"))).hasSize(1);
+    assertThat(exports.list(Optional.of("vol1"))).isEmpty();
+  }
+
+  @Test
+  void anExportThatCannotBeServedSaysWhyAndIsRetriedOnRequest() throws Exception {
+    exports.open(READ_ONLY);
+    disk.processDeath();
+    archive.damaged = true;
+    start();
+    while (exports.list(Optional.empty()).getFirst().error().isEmpty()) Thread.onSpinWait();
+    assertThat(exports.list(Optional.empty()).getFirst().error().get()).contains("damaged");
+    assertThatThrownBy(() -> exports.open(READ_ONLY)).isInstanceOf(IOException.class);
+    archive.damaged = false;
+    assertThat(exports.open(READ_ONLY).error()).isEmpty();
+    assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
+  }
+
+  @Test
+  void anExportThatKeepsCrashingItsArchiveIsDelayedAndCanBeClosed() throws Exception {
+    exports.open(READ_ONLY);
+    exports.open(WRITABLE);
+    exports.close(new Command.CloseExport("vol0", "writing"));
+    archive.deadly = true;
+    for (int deaths = 0; deaths < 2; deaths++) {
+      disk.processDeath();
+      Directory before = disk.directory("/state");
+      start();
+      awaitDeath(before);
+    }
+    start();
+    assertThat(exports.list(Optional.empty()).getFirst().error().orElseThrow())
+        .contains("crashed 3 times", "the next attempt is at");
+    assertThat(exports.problem("vol0").orElseThrow().found()).startsWith("its export reading: ");
+    exports.close(new Command.CloseExport("vol0", "reading"));
+    assertThat(names()).isEmpty();
+    assertThat(exports.problem("vol0")).isEmpty();
+  }
+
+  private static void awaitDeath(Directory ofProcess) throws IOException {
+    while (true) {
+      try {
+        ofProcess.list();
+        Thread.onSpinWait();
+      } catch (ProcessDiedError died) {
+        return;
+      }
+    }
+  }
+
+  @Test
+  void anExportThatFailedToCloseDoesNotKeepTheOthersFromStarting() throws Exception {
+    exports.open(READ_ONLY);
+    exports.open(WRITABLE);
+    archive.releases = false;
+    assertThatThrownBy(() -> exports.close(new Command.CloseExport("vol0", "writing")))
+        .isInstanceOf(IOException.class);
+    disk.processDeath();
+    start();
+    assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
+    assertThat(exports.problem("vol0").orElseThrow().found())
+        .contains("writing", "retry closing it");
+    archive.releases = true;
+    exports.close(new Command.CloseExport("vol0", "writing"));
+    assertThat(names()).containsExactly("reading");
+  }
+
+  @Test
+  void anExportThatFailsToOpenLeavesNothingBehind() throws Exception {
+    start(
+        new ExportEndpoint() {
+          @Override
+          public String open(Export export, Optional<ContentId> contentId) throws IOException {
+            throw new IOException("no such door");
+          }
+
+          @Override
+          public void close(String volume) {}
+
+          @Override
+          public List<String> clients(String volume) {
+            return List.of();
+          }
+        });
+    assertThatThrownBy(() -> exports.open(WRITABLE)).hasMessageContaining("no such door");
+    assertThat(names()).isEmpty();
+    assertThat(archive.holds()).isEmpty();
+    assertThat(ownDirectories()).isEmpty();
+  }
+
+  @Test
+  void anOpenExportIsStillServedAfterAPowerLoss() throws Exception {
+    exports.open(WRITABLE);
+    disk.powerLoss(new Random(2));
+    start();
+    assertThat(client("writing").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
+    assertThat(archive.holds()).hasToString("{hold-writing=7}");
+  }
+
+  /** Rule X10: there is no hold without an export, and no export without a hold. */
+  @Test
+  void aCrashBeforeAnyDiskOperationLeavesAnOpenExportOrNothing() throws Exception {
+    for (boolean power : new boolean[] {false, true}) {
+      int operations = opensAndCloses(Integer.MAX_VALUE, power);
+      for (int at = 1; at <= operations; at++) opensAndCloses(at, power);
+    }
+  }
+
+  private int opensAndCloses(int crashAt, boolean power) throws Exception {
+    Random random = new Random(crashAt);
+    disk.directory("/").delete("state");
+    start();
+    AtomicInteger operations = new AtomicInteger();
+    disk.beforeEachOperation(operation -> {
+      if (operations.incrementAndGet() != crashAt) return;
+      if (power) disk.powerLoss(random);
+      else disk.processDeath();
+    });
+    try {
+      exports.open(WRITABLE);
+      exports.close(new Command.CloseExport("vol0", "writing"));
+    } catch (ProcessDiedError died) {
+      // the intended crash
+    }
+    int count = operations.get();
+    disk.beforeEachOperation(operation -> {});
+    if (power) disk.powerLoss(random);
+    else disk.processDeath();
+    start();
+    String what = "crash before operation " + crashAt + ", power " + power;
+    if (names().isEmpty()) {
+      assertThat(archive.holds()).as(what).isEmpty();
+      assertThat(ownDirectories()).as(what).isEmpty();
+    } else {
+      assertThat(archive.holds()).as(what).hasToString("{hold-writing=7}");
+      assertThat(client("writing").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
+    }
+    exports.stop();
+    return count;
+  }
+
+  @Test
+  void aTemporaryExportDoesNotSurviveARestart() throws Exception {
+    start();
+    exports.open(READ_ONLY);
+    assertThat(exports.isServed(exports.openTemporary("vol0", 7).name())).isTrue();
+
+    disk.processDeath();
+    start();
+
+    assertThat(names()).containsExactly("reading");
+    assertThat(archive.holds()).hasToString("{hold-reading=7}");
+  }
+}

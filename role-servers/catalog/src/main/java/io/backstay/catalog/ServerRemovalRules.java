@@ -1,0 +1,100 @@
+package io.backstay.catalog;
+
+import io.backstay.catalog.CatalogRules.Decision;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Role;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VolumeRecord;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** Removes a server from the group if nothing depends on it (rule R9). */
+final class ServerRemovalRules {
+  /** Maximum number of volumes named in a refusal: a group may have hundreds. */
+  private static final int NAMED_MAX = 5;
+
+  private ServerRemovalRules() {}
+
+  static Decision remove(CatalogState state, Command.RemoveServer remove, Instant now) {
+    CatalogState.ServerEntry server =
+        remove.name() == null ? null : state.servers().get(remove.name());
+    if (server == null) return CatalogRules.unchanged(state, new Reply.Done());
+    Optional<ErrorInfo> refusal = checkRemovable(state, remove.name(), server.record().role());
+    if (refusal.isPresent()) return CatalogRules.refused(state, refusal.get());
+    List<CatalogChange> changes =
+        new ArrayList<>(List.of(new CatalogChange.ServerRemoved(remove.name())));
+    // A compromised gateway may have seen any pass (rule W15).
+    if (server.record().role() == Role.GATEWAY)
+      changes.add(new CatalogChange.AllTokensRevoked(now));
+    return CatalogRules.changed(state, changes, new Reply.Done());
+  }
+
+  /** Removes either all servers of the host or none. */
+  static Decision removeHost(CatalogState state, String host, Instant now) {
+    List<CatalogChange> changes = new ArrayList<>();
+    CatalogState next = state;
+    for (CatalogState.ServerEntry server : state.servers().values()) {
+      if (!server.record().host().equals(host)) continue;
+      Decision one = remove(next, new Command.RemoveServer(server.record().name()), now);
+      if (one.changes().isEmpty()) return CatalogRules.unchanged(state, one.reply());
+      changes.addAll(one.changes());
+      next = one.next();
+    }
+    return new Decision(List.copyOf(changes), next, new Reply.Done());
+  }
+
+  private static Optional<ErrorInfo> checkRemovable(CatalogState state, String server, Role role) {
+    if (state.nodes().isListed(server))
+      return checkUnneeded(
+          server,
+          "it is a node of the catalog",
+          "backstay catalog remove " + state.servers().get(server).record().host());
+    List<String> volumes =
+        state.volumes().values().stream()
+            .map(CatalogState.VolumeEntry::record)
+            .filter(record -> record.dependsOn(server))
+            .map(VolumeRecord::volume)
+            .toList();
+    if (!volumes.isEmpty())
+      return checkUnneeded(
+          server,
+          "%d volumes depend on it: %s%s"
+              .formatted(
+                  volumes.size(),
+                  volumes.stream().limit(NAMED_MAX).collect(Collectors.joining(", ")),
+                  volumes.size() > NAMED_MAX ? " and others" : ""),
+          "run 'backstay server drain %s'; if the server is permanently lost, add --accept-gap"
+              .formatted(server));
+    Optional<ScheduleRecord> schedule =
+        state.schedules().values().stream()
+            .filter(one -> one.with().containsValue(server))
+            .findFirst();
+    if (schedule.isPresent())
+      return checkUnneeded(
+          server,
+          "schedule %s names it".formatted(schedule.get().name()),
+          "backstay schedule remove " + schedule.get().name());
+    boolean isOnly =
+        state.servers().values().stream().filter(one -> one.record().role() == role).count() == 1;
+    return isOnly && role != Role.GATEWAY
+        ? checkUnneeded(
+            server,
+            "it is the only " + role.externalName(),
+            "add another server with this role first; see: backstay up --help")
+        : Optional.empty();
+  }
+
+  private static Optional<ErrorInfo> checkUnneeded(String server, String found, String next) {
+    return Optional.of(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, server + " is still needed")
+            .attempted("remove %s from the group".formatted(server))
+            .found(found)
+            .next(next));
+  }
+}

@@ -1,0 +1,112 @@
+package io.backstay.server;
+
+import io.backstay.wire.Command;
+import org.slf4j.MDC;
+
+/** Adds the volume and operation to each log line written while a command is being handled. */
+final class CommandLogContext implements AutoCloseable {
+  private static final String VOLUME = "volume";
+  private static final String OPERATION = "operation";
+
+  private CommandLogContext(String volume, String operation) {
+    if (!volume.isEmpty()) MDC.put(VOLUME, volume);
+    if (!operation.isEmpty()) MDC.put(OPERATION, operation);
+  }
+
+  static CommandLogContext of(Command command) {
+    return switch (command) {
+      case Command.StartOperation start -> new CommandLogContext(start.volume(), start.operation());
+      case Command.WatchOperation watch -> new CommandLogContext(watch.volume(), watch.operation());
+      case Command.CancelOperation cancel ->
+          new CommandLogContext(cancel.volume(), cancel.operation());
+      case Command.TakeHold hold -> new CommandLogContext(hold.volume(), hold.operation());
+      case Command.ReleaseHold hold -> new CommandLogContext(hold.volume(), hold.operation());
+      case Command.ReserveVolume reserve ->
+          new CommandLogContext(reserve.volume(), reserve.originalRunId());
+      case Command.ReleaseReservation release -> new CommandLogContext(release.volume(), "");
+      case Command.CheckDestroyAllowed asked ->
+          new CommandLogContext(asked.volume(), asked.originalRunId());
+      case Command.WriteVolumeRecord write -> new CommandLogContext(write.record().volume(), "");
+      case Command.AdoptVolume adopt -> new CommandLogContext(adopt.record().volume(), "");
+      case Command.FindVolumeRecord find -> new CommandLogContext(find.volume(), "");
+      case Command.RemoveVolumeRecord remove -> new CommandLogContext(remove.volume(), "");
+      case Command.ForLoggedVolume logged -> new CommandLogContext(logged.volume(), "");
+      case Command.ForComparison compare -> new CommandLogContext(compare.volume(), "");
+      case Command.FindDefaultPaths find -> new CommandLogContext(find.volume(), "");
+      case Command.PlanRetention plan -> new CommandLogContext(plan.volume(), "");
+      case Command.PlanRemoval plan -> new CommandLogContext(plan.volume(), "");
+      case Command.ExamineTarget target -> new CommandLogContext(target.volume(), "");
+      case Command.ListPoints list -> new CommandLogContext(list.volume(), "");
+      case Command.SummarizePoints sum -> new CommandLogContext(sum.volume(), "");
+      case Command.StartRun start -> new CommandLogContext(start.volume(), "");
+      case Command.Kick kick -> new CommandLogContext(kick.volume(), "");
+      case Command.NegotiateSession agree -> new CommandLogContext(agree.volume(), "");
+      case Command.UndeletePoint undelete -> new CommandLogContext(undelete.volume(), "");
+      case Command.KeepSnapshot keep -> new CommandLogContext(keep.volume(), "");
+      case Command.OpenExport export -> new CommandLogContext(export.volume(), "");
+      case Command.CloseExport export -> new CommandLogContext(export.volume(), "");
+      case Command.ListOperations _,
+          Command.ListVolumes _,
+          Command.OutlinePoints _,
+          Command.ListExports _,
+          Command.DescribeServer _,
+          Command.PrepareLogin _,
+          Command.ReportHost _,
+          Command.DescribeWorker _,
+          Command.ListRuns _,
+          Command.ShowRun _,
+          Command.ShowSchedules _,
+          Command.FindRestoreRoot _,
+          Command.Rejoin _,
+          Command.RenewCertificate _,
+          Command.StoreKit _,
+          Command.ReadCatalogCopy _,
+          Command.HostHeartbeat _,
+          Command.AddAuditEntry _,
+          Command.ChangeOperators _,
+          Command.ListAuditEntries _,
+          Command.ExamineDevice _,
+          Command.QueryPaths _,
+          Command.ForDqlite _,
+          Command.ForVms _,
+          Command.ForRemoteRead _,
+          Command.ForCommonSnapshot _,
+          Command.ForPool _,
+          Command.ForBuckets _,
+          Command.ReadCatalog _,
+          Command.EndRun _,
+          Command.QueueCancel _,
+          Command.CheckResumeAllowed _,
+          Command.StoreGrant _,
+          Command.FindGrant _,
+          Command.PermitPaths _,
+          Command.RevokePaths _,
+          Command.WriteServer _,
+          Command.RemoveServer _,
+          Command.RemoveHost _,
+          Command.ChangeNodes _,
+          Command.SetActiveHost _,
+          Command.OfferInvitation _,
+          Command.ForNode _,
+          Command.RecordRun _,
+          Command.CancelRun _,
+          Command.RemoveRun _,
+          Command.ListOpenRuns _,
+          Command.ListSchedules _,
+          Command.RegisterToken _,
+          Command.SignOut _,
+          Command.RevokeTokens _,
+          Command.ListTokens _,
+          Command.WriteSchedule _,
+          Command.RemoveSchedule _,
+          Command.Unknown _ ->
+          new CommandLogContext("", "");
+    };
+  }
+
+  @Override
+  public void close() {
+    MDC.remove(VOLUME);
+    MDC.remove(OPERATION);
+  }
+}

@@ -1,0 +1,64 @@
+package io.backstay.server;
+
+import io.backstay.model.AccessToken;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.Grant;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VmReadPermission;
+
+/** Checks that an operator allowed one destructive step (rule K5). */
+public interface GrantVerifier {
+  /**
+   * Checks the signature, group and expiry, and that the grant is for this run, this server and
+   * exactly this step (rule U3).
+   *
+   * @param operation original run id, or an id with that prefix
+   * @throws BackstayException {@code not-authorised}, describing the mismatch
+   */
+  Grant verify(SignedContent signed, String command, String volume, String target, String operation)
+      throws BackstayException;
+
+  /**
+   * Checks that an operator has approved this path on this host for the volume (rule U2).
+   *
+   * @throws BackstayException {@code not-authorised}, describing the mismatch
+   */
+  default void verifyPath(SignedContent signed, String volume, String path)
+      throws BackstayException {
+    throw new BackstayException(
+        ErrorCode.NOT_AUTHORISED, "this server does not accept path permissions");
+  }
+
+  /**
+   * Checks signature and group, and that the policy is for this volume.
+   *
+   * @throws BackstayException {@code not-authorised}, describing the mismatch
+   */
+  default RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
+      throws BackstayException {
+    throw new BackstayException(
+        ErrorCode.NOT_AUTHORISED, "this server does not accept shared policies");
+  }
+
+  /**
+   * Checks the signature of a console pass (rule W2). See {@link
+   * AccessToken#requireAccess(AccessToken.Right, String, io.backstay.model.RevocationList,
+   * java.time.Instant)} for the remaining checks.
+   *
+   * @throws BackstayException {@code not-authorised}
+   */
+  default AccessToken verifyToken(SignedContent signed) throws BackstayException {
+    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this server does not accept passes");
+  }
+
+  /**
+   * Checks the signature of a permission to read virtual machines (rule V12).
+   *
+   * @throws BackstayException {@code not-authorised}
+   */
+  default VmReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
+    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this server does not restore VMs");
+  }
+}

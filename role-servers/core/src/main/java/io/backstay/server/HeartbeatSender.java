@@ -1,0 +1,140 @@
+package io.backstay.server;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.UnreachableException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends a heartbeat (sign of life) to other hosts every few seconds. The recipients refuse the
+ * heartbeat if this host is a clone and the original is still running (rule N6); see {@link
+ * HeartbeatTracker}.
+ *
+ * <p>A refusal is valid only if it includes a heartbeat that another process sealed with this
+ * server's key. Otherwise, one compromised server could stop all the others (rule U9).
+ */
+public final class HeartbeatSender {
+  /** Stores the number of the last heartbeat. */
+  public static final String FILE = "signs-of-life";
+
+  /** Marker file that records the reason when a server is stopped for being an older copy. */
+  public static final String COPY = "older-copy";
+
+  static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  /** The server starts anyway after this timeout, because the other hosts may be down. */
+  private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
+
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+  private static final Logger LOG = LoggerFactory.getLogger(HeartbeatSender.class);
+
+  private final Directory directory;
+  private final Supplier<List<ServerRecord>> recipients;
+  private final String key;
+  private final String process;
+  private final ServerCaller servers;
+  private final Env env;
+
+  interface ServerCaller {
+    Reply call(ServerRecord server, Command command)
+        throws BackstayException, UnreachableException, InterruptedException;
+  }
+
+  /**
+   * @param key this server's secret; a clone would have the same secret
+   * @param recipients the heartbeat recipients
+   */
+  HeartbeatSender(
+      Directory directory,
+      String key,
+      Supplier<List<ServerRecord>> recipients,
+      ServerCaller servers,
+      Env env) {
+    this.key = key;
+    this.process = Long.toHexString(env.random().nextLong());
+    this.directory = directory;
+    this.recipients = recipients;
+    this.servers = servers;
+    this.env = env;
+  }
+
+  /**
+   * Sends a heartbeat, and returns once no recipient suspects that this server is a clone.
+   *
+   * @throws BackstayException {@code already-running} if this server is an older copy
+   */
+  void send() throws IOException, InterruptedException, BackstayException {
+    long count = count() + 1;
+    directory.writeAtomically(FILE, Long.toString(count).getBytes(StandardCharsets.US_ASCII));
+    while (isSuspectedClone(createSealed(count, process, key))) env.sleep(RETRY_DELAY);
+  }
+
+  /** Creates a heartbeat sealed with this key. */
+  public static Command.HostHeartbeat createSealed(long count, String process, String key) {
+    return new Command.HostHeartbeat(
+        count, process, Cbor.hash(Arrays.asList("sign of life", count, process, key)));
+  }
+
+  private long count() throws IOException {
+    // A server that has lost its files must still start with a higher count than any of its earlier
+    // copies.
+    long first = env.now().getEpochSecond() / INTERVAL.toSeconds();
+    if (!directory.exists(FILE)) return first;
+    try {
+      return Long.parseLong(new String(directory.read(FILE), StandardCharsets.US_ASCII));
+    } catch (NumberFormatException e) {
+      LOG.warn("{} in {} is damaged", FILE, directory.description());
+      return first;
+    }
+  }
+
+  private boolean isSuspectedClone(Command.HostHeartbeat heartbeat)
+      throws InterruptedException, BackstayException {
+    List<ServerRecord> asked = recipients.get();
+    if (asked.isEmpty()) return false;
+    Queue<BackstayException> refusals = new ConcurrentLinkedQueue<>();
+    List<Runnable> heartbeats =
+        asked.stream().<Runnable>map(other -> () -> sendTo(other, heartbeat, refusals)).toList();
+    env.forkAll("heartbeat", heartbeats).await(REPLY_TIMEOUT);
+    boolean isSuspected = false;
+    for (BackstayException refusal : refusals) {
+      if (refusal.error().code() == ErrorCode.ALREADY_RUNNING) throw refusal;
+      isSuspected |= refusal.error().code() == ErrorCode.STARTING;
+    }
+    return isSuspected;
+  }
+
+  private boolean isAhead(Command.HostHeartbeat proof, Command.HostHeartbeat own) {
+    return proof.count() >= own.count()
+        && !process.equals(proof.process())
+        && proof.equals(createSealed(proof.count(), proof.process(), key));
+  }
+
+  /** Ignores unrelated refusals. */
+  private void sendTo(
+      ServerRecord other, Command.HostHeartbeat heartbeat, Queue<BackstayException> refusals) {
+    try {
+      if (servers.call(other, heartbeat) instanceof Reply.DuplicateServer lives
+          && isAhead(lives.proof(), heartbeat)) refusals.add(new BackstayException(lives.error()));
+    } catch (BackstayException | UnreachableException e) {
+      LOG.debug("no response from {}: {}", other.name(), e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

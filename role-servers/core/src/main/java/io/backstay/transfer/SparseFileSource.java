@@ -1,0 +1,38 @@
+package io.backstay.transfer;
+
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.wire.Message;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** Reads a sparse file in ranges. Nothing may write to the file meanwhile. */
+public record SparseFileSource(BlockDevice device) implements RangeSource {
+  private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
+
+  @Override
+  public long sizeBytes() {
+    return device.sizeBytes();
+  }
+
+  @Override
+  public long nextData(long offset) throws IOException {
+    long data = device.nextDataOffset(offset);
+    return data >= sizeBytes() ? sizeBytes() : data - data % RANGE_BYTES;
+  }
+
+  @Override
+  public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
+    boolean isKept = false;
+    try {
+      ByteBuffer bytes =
+          lease.buffer().clear().limit((int) Math.min(RANGE_BYTES, sizeBytes() - offset));
+      device.read(offset, bytes);
+      ImageRange range = ImageRange.of(offset, bytes.flip(), lease);
+      isKept = range instanceof ImageRange.Chunk;
+      return range;
+    } finally {
+      if (!isKept) lease.close();
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package io.backstay.server;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.device.FileDirectory;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Env;
+import io.backstay.wire.Command.HostHeartbeat;
+import io.backstay.wire.Reply;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Function;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rules N6, U9: a compromised server cannot stop another one. */
+@Timeout(60)
+class HeartbeatSenderTest {
+  private static final String KEY = "key";
+
+  @TempDir private Path directory;
+
+  private void send(Function<HostHeartbeat, Reply> witness) throws Exception {
+    new HeartbeatSender(
+            FileDirectory.openOrCreate(directory),
+            KEY,
+            () -> List.of(new ServerRecord("p1", Role.PROXY, "h2", "h2:1", "")),
+            (_, sign) -> witness.apply((HostHeartbeat) sign),
+            Env.system())
+        .send();
+  }
+
+  @Test
+  void aWitnessWithoutProofNeitherStopsNorDelaysAServer() throws Exception {
+    for (ErrorCode code : List.of(ErrorCode.ALREADY_RUNNING, ErrorCode.STARTING)) {
+      ErrorInfo lie = ErrorInfo.of(code, "another machine");
+      send(_ -> new Reply.Refused(lie));
+      send(own -> new Reply.DuplicateServer(lie, own));
+      send(own ->
+          new Reply.DuplicateServer(lie, new HostHeartbeat(own.count(), "other", own.seal())));
+      send(own ->
+          new Reply.DuplicateServer(
+              lie, HeartbeatSender.createSealed(own.count() + 1, "other", "his")));
+      send(own ->
+          new Reply.DuplicateServer(
+              lie, HeartbeatSender.createSealed(own.count() - 1, "earlier", KEY)));
+    }
+  }
+
+  @Test
+  void theOriginalsHeartbeatStopsACopy() {
+    ErrorInfo truth = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another machine");
+    assertThatThrownBy(() ->
+            send(own ->
+                new Reply.DuplicateServer(
+                    truth, HeartbeatSender.createSealed(own.count(), "original", KEY))))
+        .isInstanceOf(BackstayException.class);
+  }
+}

@@ -1,0 +1,73 @@
+package io.backstay.volume;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.twin.MemoryDisk;
+import java.io.IOException;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class VolumeMetadataStoreTest {
+  private final MemoryDisk disk = new MemoryDisk();
+
+  /** The metadata of a volume. */
+  record Known(String volume, long bytes, OperationLedger ledger) implements VolumeMetadata<Known> {
+    private enum State {
+      ONLY
+    }
+
+    @Override
+    public State state() {
+      return State.ONLY;
+    }
+
+    @Override
+    public Optional<SignedContent> signed() {
+      return Optional.empty();
+    }
+
+    @Override
+    public Optional<VolumeRecord> record() {
+      return Optional.empty();
+    }
+
+    @Override
+    public Known withLedger(OperationLedger newLedger) {
+      return new Known(volume, bytes, newLedger);
+    }
+
+    Known withLedger(long newBytes) {
+      return new Known(volume, newBytes, ledger);
+    }
+  }
+
+  private VolumeMetadataStore<Known> loaded() throws IOException {
+    VolumeMetadataStore<Known> store =
+        new VolumeMetadataStore<>(
+            disk.directory("/server"),
+            Known.class,
+            name -> new Known(name, 0, OperationLedger.EMPTY));
+    store.load();
+    return store;
+  }
+
+  /**
+   * Regression test: an image resumed from its known progress and zeroed the rest. After a crash, a
+   * later progress record reappeared although its write had failed, so the zeroed part became part
+   * of a point.
+   */
+  @Test
+  void aFailedChangeDoesNotReappearAfterItsVolumeIsSettled() throws Exception {
+    VolumeMetadataStore<Known> store = loaded();
+    store.update("vol0", before -> before.withLedger(2));
+    disk.failNextFlush("/server/volumes/vol0");
+    assertThatThrownBy(() -> store.update("vol0", before -> before.withLedger(3)))
+        .isInstanceOf(IOException.class);
+    assertThat(store.get("vol0").bytes()).isEqualTo(2);
+    assertThat(store.readConfirmed("vol0").bytes()).isEqualTo(2);
+    assertThat(loaded().get("vol0").bytes()).isEqualTo(2);
+  }
+}

@@ -1,0 +1,32 @@
+package io.backstay.diff;
+
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.wire.Payload;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** An incomplete wdiff without a sidecar. Its checksums are computed during the read. */
+record DraftInputSource(BlockDevice device, BlockChecksums checksums) implements DiffInput.Source {
+  private static final int WINDOW_BYTES = 16 * Payload.CHECKSUM_BLOCK;
+
+  static DiffInput input(BlockDevice device, BlockChecksums checksums) {
+    return new DiffInput(
+        device.toString(),
+        new DraftInputSource(device, checksums),
+        BufferPool.allocateAligned(WINDOW_BYTES));
+  }
+
+  @Override
+  public void fill(ByteBuffer window) throws IOException {
+    long offset = checksums.bytes();
+    window.clear().limit((int) Math.min(window.capacity(), device.sizeBytes() - offset));
+    if (window.hasRemaining()) device.read(offset, window);
+    checksums.add(window.flip());
+  }
+
+  @Override
+  public void close() throws IOException {
+    device.close();
+  }
+}

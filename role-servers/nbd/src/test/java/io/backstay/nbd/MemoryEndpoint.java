@@ -1,0 +1,39 @@
+package io.backstay.nbd;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** Volumes that are served to the owner of this object. */
+public final class MemoryEndpoint implements ExportEndpoint {
+  private final Map<String, Export> exports = new ConcurrentHashMap<>();
+  private final Map<String, List<String>> clients = new ConcurrentHashMap<>();
+
+  @Override
+  public String open(Export export, Optional<ContentId> contentId) {
+    exports.put(export.name(), export);
+    return "memory:" + contentId.map(id -> id.exportName(export.name())).orElse(export.name());
+  }
+
+  @Override
+  public void close(String volume) {
+    clients.remove(volume);
+    exports.remove(volume);
+  }
+
+  /** Adds a client to the list of connected clients. */
+  public void connect(String volume, String client) {
+    clients.computeIfAbsent(volume, _ -> new CopyOnWriteArrayList<>()).add(client);
+  }
+
+  @Override
+  public List<String> clients(String volume) {
+    return clients.getOrDefault(volume, List.of());
+  }
+
+  public Export export(String volume) {
+    return exports.get(volume);
+  }
+}

@@ -1,0 +1,61 @@
+package io.backstay.proxy;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.GrantRedeemer;
+import io.backstay.volume.OperationHandler;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.OperationTask.BoundTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.util.Collection;
+
+/** The proxy's operations. The only one is removing a volume. */
+record ProxyOperationHandler(
+    ServerContext context,
+    VolumeMetadataStore<ProxyVolumeMetadata> store,
+    ProxyVolumeRegistry volumes,
+    WlogIngestRegistry ingests)
+    implements OperationHandler<ProxyVolumeMetadata>,
+        OperationTask<ProxyVolumeMetadata, Work.ClearVolume> {
+  @Override
+  public BoundTask<ProxyVolumeMetadata, ?> taskFor(Work work) throws BackstayException {
+    if (work instanceof Work.ClearVolume clear) return new BoundTask<>(this, clear);
+    throw OperationHandler.unsupportedError("a proxy", work);
+  }
+
+  @Override
+  public ProxyVolumeMetadata admit(
+      ProxyVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
+      throws BackstayException, IOException {
+    BoundTask<ProxyVolumeMetadata, ?> boundTask = taskFor(start.work());
+    ProxyVolumeMetadata.TABLE.admit(start.volume(), before.state(), start.work().kind(), running);
+    return boundTask.admit(before, start);
+  }
+
+  @Override
+  public ProxyVolumeMetadata admit(
+      ProxyVolumeMetadata before, Command.StartOperation start, Work.ClearVolume clear)
+      throws BackstayException {
+    boolean holdsDiffs =
+        volumes.find(start.volume()).map(volume -> volume.spool().count() > 0).orElse(false);
+    return holdsDiffs ? new GrantRedeemer(context).redeem(before, start, clear) : before;
+  }
+
+  @Override
+  public Completion<ProxyVolumeMetadata> attempt(RunningOperation operation, Work.ClearVolume clear)
+      throws IOException, InterruptedException {
+    String volume = operation.volume();
+    ingests.stopTransfers(volume);
+    long bytes = volumes.find(volume).map(one -> one.spool().bytes()).orElse(0L);
+    // Clear the record first, so that a late request cannot reopen the volume.
+    store.update(volume, ProxyVolumeMetadata::clear);
+    volumes.remove(volume);
+    return new Completion<>(new WorkResult.VolumeCleared(0, bytes), ProxyVolumeMetadata::clear);
+  }
+}

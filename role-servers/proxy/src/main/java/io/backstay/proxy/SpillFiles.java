@@ -1,0 +1,47 @@
+package io.backstay.proxy;
+
+import io.backstay.diff.DiffInput;
+import io.backstay.diff.DiffSource;
+import io.backstay.diff.MergingDiffReader;
+import io.backstay.diff.SortedDiffReader;
+import io.backstay.proxy.IntervalConverter.ConvertedDiff;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Sorted parts of one interval, in temporary files next to the spool. The files are deleted on
+ * close. Files left by a crash are deleted when the spool is opened.
+ */
+final class SpillFiles implements AutoCloseable {
+  private final List<ConvertedDiff> runs = new ArrayList<>();
+
+  boolean isEmpty() {
+    return runs.isEmpty();
+  }
+
+  /** Adds a part that is newer than all others. */
+  void add(ConvertedDiff run) {
+    runs.add(run);
+  }
+
+  /** Merges all parts. Close the result before closing this object. */
+  MergingDiffReader merge() throws IOException {
+    List<DiffSource> sources = new ArrayList<>();
+    try {
+      for (ConvertedDiff run : runs)
+        sources.add(
+            new SortedDiffReader(
+                DiffInput.of("a part of an interval", run.draft().open(), run.sidecar())));
+    } catch (IOException e) {
+      for (DiffSource source : sources) source.close();
+      throw e;
+    }
+    return new MergingDiffReader(sources);
+  }
+
+  @Override
+  public void close() throws IOException {
+    for (ConvertedDiff run : runs) run.close();
+  }
+}

@@ -1,0 +1,79 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import io.backstay.wire.HashBackupInfo;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Sends a volume to an archive, either in full or as the changes since its newest point there. */
+record BackupTask<W extends Work.Backup>(
+    ServerContext context,
+    VolumeMetadataStore<StorageVolumeMetadata> store,
+    LoggedVolumeService logged)
+    implements OperationTask<StorageVolumeMetadata, W> {
+  /** Refused on a standby: the image needs the log, which a standby does not send (rule X4). */
+  @Override
+  public StorageVolumeMetadata admit(
+      StorageVolumeMetadata before, Command.StartOperation start, W backup)
+      throws BackstayException {
+    VolumeRecord record = before.record().orElseThrow();
+    if (!record.sendsLog(context.config().name()))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "this storage server is a standby for the volume")
+              .attempted("back up %s from %s".formatted(start.volume(), context.config().name()))
+              .found("the target is " + record.storage())
+              .next("to change the target: backstay volume standby promote " + start.volume()));
+    Optional<ShippingSettings> shipping = before.record().flatMap(VolumeRecord::shipping);
+    if (shipping.isEmpty() || !shipping.get().proxies().isEmpty()) return before;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "no proxy is set for the volume")
+            .attempted("back up " + start.volume())
+            .found("no server to forward the volume's log to the archive")
+            .next("set a proxy: backstay volume set %s --proxy p0".formatted(start.volume())));
+  }
+
+  private Optional<HashBackupInfo> comparison(RunningOperation operation, W backup) {
+    return backup instanceof Work.HashBackup
+        ? Optional.of(new HashBackupInfo(logged.releasedGid(operation.volume())))
+        : Optional.empty();
+  }
+
+  @Override
+  public Completion<StorageVolumeMetadata> attempt(RunningOperation operation, W backup)
+      throws BackstayException, IOException, InterruptedException {
+    StorageVolumeMetadata volume = store.get(operation.volume());
+    VolumeRecord record = volume.record().orElseThrow();
+    if (record.kind() == VolumeKind.PLAIN) {
+      PlainBackupSender sender =
+          new PlainBackupSender(
+              context,
+              logged.paths(),
+              record,
+              backup,
+              backup instanceof Work.HashBackup,
+              volume.backup());
+      WorkResult.BackedUp done = sender.send(operation);
+      return new Completion<>(
+          done, before -> before.withBackup(done.gid(), sender.sentStamp(), done.time()));
+    }
+    LoggedVolume served = logged.served(operation.volume(), volume);
+    return new Completion<>(
+        new LoggedBackupSender(context, record, backup, served, comparison(operation, backup))
+            .send(operation),
+        before -> before.asShipping(context.config().name()));
+  }
+}

@@ -1,0 +1,140 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.OperationKind;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.storage.log.LossNotAcceptedException;
+import io.backstay.volume.GrantRedeemer;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes a volume from this storage server. The data is kept; if the user asked to delete it, it
+ * is purged after a few days (rule U13). Each step is durable before the next, and an interrupted
+ * removal resumes after a restart:
+ *
+ * <ol>
+ *   <li>apply the whole log, then stop serving the volume
+ *   <li>rename the data file if the server created it, so that a new volume cannot use it
+ *   <li>delete the log
+ *   <li>remove the volume from the metadata; the result contains the path of the volume's data
+ * </ol>
+ */
+record ClearSourceTask(
+    ServerContext context,
+    VolumeMetadataStore<StorageVolumeMetadata> store,
+    LoggedVolumeService logged)
+    implements OperationTask<StorageVolumeMetadata, Work.ClearVolume> {
+  private static final Logger LOG = LoggerFactory.getLogger(ClearSourceTask.class);
+
+  @Override
+  public StorageVolumeMetadata admit(
+      StorageVolumeMetadata before, Command.StartOperation start, Work.ClearVolume clear)
+      throws BackstayException, IOException {
+    logged.requireUnused(before.volume());
+    // Rolling back a failed 'volume add' needs no grant: it undoes only that command's changes and
+    // deletes no data.
+    boolean isUndo = clear.grant().isEmpty() && !clear.deleteData() && wasAddedBy(before, start);
+    return isUndo ? before : new GrantRedeemer(context).redeem(before, start, clear);
+  }
+
+  private static boolean wasAddedBy(StorageVolumeMetadata volume, Command.StartOperation start) {
+    String run = Command.StartOperation.runIdOf(start.operation());
+    return volume.ledger().entries().stream()
+        .filter(entry -> entry.work().kind() == OperationKind.ADD_VOLUME)
+        .anyMatch(entry -> Command.StartOperation.runIdOf(entry.operation()).equals(run));
+  }
+
+  @Override
+  public Completion<StorageVolumeMetadata> attempt(
+      RunningOperation operation, Work.ClearVolume clear)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord record = store.get(operation.volume()).record().orElseThrow();
+    Optional<String> data =
+        record.kind() == VolumeKind.LOGGED
+            ? withoutLog(operation, record, clear)
+            : Optional.of(record.device());
+    context.devices().removeHostConfig(record.volume());
+    logged.attachments().remove(record.volume());
+    return new Completion<>(
+        new WorkResult.VolumeCleared(data),
+        StorageVolumeMetadata::clear,
+        () -> releasePaths(record));
+  }
+
+  private void releasePaths(VolumeRecord record) {
+    try {
+      logged.paths().release(record);
+    } catch (IOException e) {
+      LOG.warn("{}: its paths stay reserved until this server restarts", record.volume(), e);
+    }
+  }
+
+  /** Removes the log. Returns the path of the volume's data; empty if there is none. */
+  private Optional<String> withoutLog(
+      RunningOperation operation, VolumeRecord record, Work.ClearVolume clear)
+      throws BackstayException, IOException, InterruptedException {
+    logged.requireUnused(record.volume());
+    ManagedFiles files = new ManagedFiles(store.directory(record.volume()));
+    boolean isOwn = logged.hasManagedDataFile(record);
+    // After an incomplete restore, the log no longer matches the data (rule P12).
+    boolean isInPart = store.get(record.volume()).state() == StorageVolumeMetadata.State.RESTORING;
+    // If the data file is missing, an earlier attempt already applied the log and moved or deleted
+    // the file.
+    if (isInPart) abandon(record.volume());
+    else if (!isOwn || files.hasData()) complete(record, operation, clear.deleteData());
+    LocalDate today = LocalDate.ofInstant(context.holdClock().now(), ZoneOffset.UTC);
+    Optional<String> data =
+        isOwn
+            ? files.preserveData(record, today, clear.deleteData())
+            : Optional.of(record.device());
+    logged.files().deleteLog(record);
+    return data;
+  }
+
+  /** From here on, the volume is never served again. */
+  private void abandon(String volume) throws IOException, InterruptedException {
+    store.update(volume, StorageVolumeMetadata::asStopped);
+    logged.forceStop(volume);
+  }
+
+  private void complete(VolumeRecord record, RunningOperation operation, boolean mayLackTheNewest)
+      throws BackstayException, IOException, InterruptedException {
+    String volume = record.volume();
+    try {
+      logged.drainAndApplyLog(record, operation);
+    } catch (IOException e) {
+      if (mayLackTheNewest) {
+        LOG.warn(
+            "{}: the data kept from the cleared volume is missing the newest writes: {}",
+            volume,
+            e.getMessage());
+        abandon(volume);
+        return;
+      }
+      if (!(e instanceof LossNotAcceptedException)) throw e;
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume's newest writes cannot be recovered")
+              .attempted("clear " + volume)
+              .found(e.getMessage())
+              .next(
+                  "run 'backstay volume accept-loss %s' to keep the remaining data, then delete the volume again"
+                      .formatted(volume)));
+    }
+  }
+}

@@ -1,0 +1,159 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.WakeSignal;
+import io.backstay.server.ServerContext;
+import io.backstay.storage.log.SnapshotParticipant;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.CommonSnapshotCommand;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Answers the steps of common snapshots (rule S5). Each volume has a thread, which runs the
+ * volume's hooks and watches the time limits of its {@link SnapshotParticipant}.
+ */
+final class CommonSnapshotService {
+  private static final int OPEN_MAX = 1024;
+  private static final Duration AWAIT_MAX = Duration.ofSeconds(1);
+
+  private record Key(String attempt, String volume) {}
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+  private final Map<Key, CompletableFuture<SnapshotParticipant>> open = new ConcurrentHashMap<>();
+
+  CommonSnapshotService(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
+  Reply handle(CommonSnapshotCommand command)
+      throws BackstayException, IOException, InterruptedException {
+    List<Key> keys =
+        command.part().volumes().stream()
+            .map(volume -> new Key(command.part().attempt(), volume))
+            .toList();
+    return switch (command) {
+      case CommonSnapshotCommand.PrepareSnapshot _ -> {
+        for (Key key : keys) prepare(key);
+        yield new Reply.Done();
+      }
+      case CommonSnapshotCommand.AwaitPrepared _ -> {
+        boolean ready = true;
+        for (Key key : keys) ready = ready && awaitReady(key);
+        yield new Reply.CommonSnapshotReady(ready);
+      }
+      case CommonSnapshotCommand.HoldWrites _ -> {
+        List<Instant> since = new ArrayList<>();
+        for (SnapshotParticipant cut : cuts(keys)) since.add(cut.holdWrites());
+        yield new Reply.WritesHeld(Collections.max(since));
+      }
+      case CommonSnapshotCommand.ReleaseWrites release -> {
+        List<SnapshotParticipant> cuts = cuts(keys);
+        for (SnapshotParticipant cut : cuts) cut.releaseWrites(release.time());
+        Map<String, Cut> points = new TreeMap<>();
+        for (SnapshotParticipant cut : cuts) points.put(cut.volume(), cut.awaitPoint());
+        yield new Reply.CommonSnapshotCuts(points);
+      }
+      case CommonSnapshotCommand.CommitSnapshot record -> {
+        List<SnapshotParticipant> cuts = cuts(keys);
+        for (SnapshotParticipant cut : cuts) cut.requestSnapshot(record.label());
+        Map<String, Cut> snapshots = new TreeMap<>();
+        for (SnapshotParticipant cut : cuts) snapshots.put(cut.volume(), cut.awaitSnapshot());
+        yield new Reply.CommonSnapshotCuts(snapshots);
+      }
+      case CommonSnapshotCommand.AbortSnapshot _ -> {
+        keys.stream()
+            .map(open::get)
+            .filter(Objects::nonNull)
+            .forEach(CommonSnapshotService::endOnceReady);
+        yield new Reply.Done();
+      }
+    };
+  }
+
+  private static void endOnceReady(CompletableFuture<SnapshotParticipant> ready) {
+    var _ = ready.thenAccept(SnapshotParticipant::end);
+  }
+
+  private void prepare(Key key) throws BackstayException {
+    if (open.size() >= OPEN_MAX)
+      throw new BackstayException(ErrorCode.BUSY, "too many common snapshots are in progress");
+    CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
+    // A platform thread ends the hold on time even if all virtual threads are busy.
+    if (open.putIfAbsent(key, ready) == null)
+      context.env().forkPlatform(key.volume() + "/common-snapshot", () -> run(key, ready));
+  }
+
+  private void run(Key key, CompletableFuture<SnapshotParticipant> ready) {
+    try {
+      join(key.volume(), ready);
+      // The caller learns the reason with its next command.
+      if (ready.isCompletedExceptionally()) context.env().sleep(CommonSnapshotCommand.IDLE_TIMEOUT);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      open.remove(key);
+    }
+  }
+
+  private void join(String volume, CompletableFuture<SnapshotParticipant> ready)
+      throws InterruptedException {
+    try (var _ = context.devices().quiesce(volume)) {
+      logged.served(volume, store.get(volume)).joinCommonSnapshot(ready::complete);
+    } catch (CannotFreezeException e) {
+      ready.completeExceptionally(SnapshotTask.hookError(volume, e));
+    } catch (BackstayException | IOException e) {
+      ready.completeExceptionally(e);
+    }
+  }
+
+  private boolean awaitReady(Key key) throws BackstayException, IOException, InterruptedException {
+    WakeSignal done = context.env().newSignal();
+    var _ = find(key).whenComplete((_, _) -> done.signal());
+    if (!done.await(AWAIT_MAX)) return false;
+    cut(key).extendDeadline();
+    return true;
+  }
+
+  private List<SnapshotParticipant> cuts(List<Key> keys) throws BackstayException, IOException {
+    List<SnapshotParticipant> cuts = new ArrayList<>();
+    for (Key key : keys) cuts.add(cut(key));
+    return cuts;
+  }
+
+  private SnapshotParticipant cut(Key key) throws BackstayException, IOException {
+    CompletableFuture<SnapshotParticipant> ready = find(key);
+    if (!ready.isDone())
+      throw new BackstayException(
+          ErrorCode.WRONG_STATE, key.volume() + " is not ready for the snapshot");
+    if (!ready.isCompletedExceptionally()) return ready.resultNow();
+    if (ready.exceptionNow() instanceof BackstayException refused) throw refused;
+    throw (IOException) ready.exceptionNow();
+  }
+
+  private CompletableFuture<SnapshotParticipant> find(Key key) throws BackstayException {
+    CompletableFuture<SnapshotParticipant> ready = open.get(key);
+    if (ready == null) throw SnapshotParticipant.endedError(key.volume());
+    return ready;
+  }
+}

@@ -1,0 +1,48 @@
+package io.backstay.storage;
+
+import io.backstay.metadata.MirroredFile;
+import io.backstay.nbd.ContentId;
+import io.backstay.seam.Env;
+import io.backstay.volume.VolumeMetadataStore;
+import java.io.IOException;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+
+/**
+ * Stores each volume's {@link ContentId} on this server. The file outlives its volume, so that the
+ * clients of a cleared volume cannot resume on a new one with the same name.
+ */
+record ContentIdStore(VolumeMetadataStore<StorageVolumeMetadata> store, Env env) {
+  private static final String FILE = "content-id";
+
+  /** The volume's id. Creates one when the volume is first served. */
+  ContentId get(String volume) throws IOException {
+    Optional<ContentId> stored = file(volume).load();
+    return stored.isPresent() ? stored.get() : create(volume, Optional.empty());
+  }
+
+  /** Whether this server has ever served a volume with this name. */
+  boolean exists(String volume) throws IOException {
+    return file(volume).load().isPresent();
+  }
+
+  /**
+   * Gives the volume a new id, durably. Call this before the content changes, while the volume is
+   * not served.
+   *
+   * @param cause for refused clients, such as "an in-place restore"
+   */
+  void renew(String volume, String cause) throws IOException {
+    create(volume, Optional.of(cause + " at " + env.now().truncatedTo(ChronoUnit.SECONDS)));
+  }
+
+  private ContentId create(String volume, Optional<String> lastChange) throws IOException {
+    ContentId id = ContentId.random(env.random(), lastChange);
+    file(volume).publish(id);
+    return id;
+  }
+
+  private MirroredFile<ContentId> file(String volume) throws IOException {
+    return new MirroredFile<>(store.directory(volume), FILE, ContentId.class);
+  }
+}

@@ -1,0 +1,96 @@
+package io.backstay.storage;
+
+import io.backstay.device.WriterDetector;
+import io.backstay.dqlite.DqliteCommandHandler;
+import io.backstay.dqlite.NodeDirectory;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.server.GrantVerifier;
+import io.backstay.server.PathErrors;
+import io.backstay.wire.DqliteCommand;
+import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Predicate;
+
+/**
+ * The directories of dqlite nodes on this host, for recovering their cluster (rule P22).
+ *
+ * @param self name of this server
+ */
+record DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals approved) {
+
+  interface PathApprovals {
+    boolean anyMatch(Predicate<String> matcher) throws IOException, InterruptedException;
+  }
+
+  Reply handle(DqliteCommand command) throws BackstayException, IOException, InterruptedException {
+    if (!isPermitted(command.path())) {
+      if (isRecoveryOver(command)) return new Reply.Done();
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.PATH_NOT_APPROVED,
+                  "no operator has approved %s; to approve it: backstay run approve ID"
+                      .formatted(command.path()))
+              .attempted("recover a dqlite node")
+              .next("to find the ID: backstay run list --open"));
+    }
+    if (command instanceof DqliteCommand.QuarantineDqlite aside) requireApproved(aside);
+    try {
+      return new DqliteCommandHandler(WriterDetector::findWriter).handle(command);
+    } catch (IOException e) {
+      throw PathErrors.throwIfPermanent(e, "recover a dqlite node");
+    }
+  }
+
+  /**
+   * Whether the command needs no approval. A run that was never approved has nothing to roll back.
+   * A run that has installed all directories may be repeating the step because a reply was lost.
+   */
+  private static boolean isRecoveryOver(DqliteCommand command) throws IOException {
+    return switch (command) {
+      case DqliteCommand.RollBackDqlite _ -> true;
+      case DqliteCommand.InstallDqlite install ->
+          !NodeDirectory.of(Path.of(install.path()), WriterDetector::findWriter)
+              .isInstallPending(install.run());
+      default -> false;
+    };
+  }
+
+  /** The operator may have approved either the directory or a link to it (rule U2). */
+  private boolean isPermitted(String path) throws IOException, InterruptedException {
+    Path home = home(path);
+    return approved.anyMatch(one -> home(one).equals(home));
+  }
+
+  private static Path home(String path) {
+    try {
+      return NodeDirectory.of(Path.of(path), WriterDetector::findWriter).path();
+    } catch (IOException e) {
+      return Path.of(path);
+    }
+  }
+
+  /** Checks the grant. No other step modifies the live directory. */
+  private void requireApproved(DqliteCommand.QuarantineDqlite aside) throws BackstayException {
+    DqliteSwapPlan exchange = aside.exchange();
+    String server = exchange.nodes().get(aside.node()).server();
+    if (!server.equals(self))
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.BAD_INPUT, "that directory is on another server's host")
+              .found("%s instead of %s".formatted(server, self)));
+    if (aside.grant().isEmpty())
+      throw new BackstayException(
+          ErrorInfo.of(
+                  ErrorCode.GRANT_REQUIRED, "an operator must approve replacing the directories")
+              .next("backstay run approve recover/" + exchange.cluster()));
+    grants.verify(
+        aside.grant().get(),
+        DqliteSwapPlan.GRANT,
+        exchange.cluster(),
+        exchange.grantTarget(),
+        aside.originalRunId());
+  }
+}

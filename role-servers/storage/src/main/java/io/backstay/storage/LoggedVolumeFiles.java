@@ -1,0 +1,98 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.WriteLogConfig;
+import io.backstay.seam.DeviceInfo;
+import io.backstay.seam.DeviceProvider.CacheMode;
+import io.backstay.seam.SharedMemoryStore;
+import io.backstay.server.ServerContext;
+import io.backstay.storage.log.LogContext;
+import io.backstay.storage.log.LogRestarter;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.OfflineLog;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wlog.LogLayout;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Creates the files and devices of logged volumes, and deletes their logs. */
+record LoggedVolumeFiles(
+    ServerContext context,
+    SharedMemoryStore memories,
+    VolumeMetadataStore<StorageVolumeMetadata> store,
+    LogSettings defaults) {
+
+  LogContext logContext(VolumeRecord record) throws IOException {
+    if (record.kind() != VolumeKind.LOGGED)
+      throw new IllegalArgumentException(record.volume() + " has no log");
+    WriteLogConfig plan = record.log().orElseThrow();
+    return new LogContext(
+        record.volume(),
+        record.createdVersion().orElse(0L),
+        store.directory(record.volume()),
+        context.devices(),
+        memories,
+        context.env(),
+        record.device(),
+        plan.path(),
+        new LogSettings(
+            (int) plan.tailBytes(),
+            defaults.checkpointInterval(),
+            plan.cutInterval(),
+            plan.onFull(),
+            defaults.cutBytes()));
+  }
+
+  /** Creates the data device and log. Safe to retry, because the volume is not served yet. */
+  void create(VolumeRecord record) throws BackstayException, IOException {
+    new ManagedFiles(store.directory(record.volume())).deleteUnused(record.volume());
+    createMissing(record.device(), record.sizeBytes());
+    createLog(record, Optional.empty());
+  }
+
+  /**
+   * Creates the log for existing data. Safe to retry.
+   *
+   * @param lacking describes archived data that this device lacks; unless it is empty, backups are
+   *     suspended until an operator decides (rule P3)
+   */
+  void createLog(VolumeRecord record, Optional<String> lacking) throws IOException {
+    WriteLogConfig plan = record.log().orElseThrow();
+    OfflineLog.delete(logContext(record));
+    createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
+    // Check that no mount, volume group or virtual machine uses the data device. The log device is
+    // checked when it is formatted.
+    context.devices().openExclusive(record.device(), CacheMode.DIRECT).close();
+    if (lacking.isEmpty()) LoggedVolume.format(logContext(record), record.sizeBytes());
+    else LoggedVolume.formatRolledBack(logContext(record), record.sizeBytes(), lacking.get());
+  }
+
+  private void createMissing(String path, long sizeBytes) throws IOException {
+    DeviceInfo info = context.devices().examine(path);
+    boolean missing =
+        info.kind() == DeviceInfo.Kind.ABSENT
+            || info.kind() == DeviceInfo.Kind.FILE && info.sizeBytes() == 0;
+    if (missing) context.devices().create(path, sizeBytes).close();
+  }
+
+  /**
+   * Creates a new log after a restore, because the old log is lost or does not match the restored
+   * data (rule P12). A damaged log file is kept next to the new one.
+   */
+  void restartLog(VolumeRecord record) throws IOException {
+    WriteLogConfig plan = record.log().orElseThrow();
+    ManagedFiles own = new ManagedFiles(store.directory(record.volume()));
+    if (plan.path().equals(own.location().log()) && !OfflineLog.exists(logContext(record)))
+      own.quarantineLog();
+    createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
+    LogRestarter.restart(logContext(record), record.sizeBytes());
+  }
+
+  void deleteLog(VolumeRecord record) throws IOException {
+    new ManagedFiles(store.directory(record.volume())).deleteLog();
+    OfflineLog.delete(logContext(record));
+  }
+}

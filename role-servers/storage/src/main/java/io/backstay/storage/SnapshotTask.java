@@ -1,0 +1,53 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.OperationHandler.Completion;
+import io.backstay.volume.OperationTask;
+import io.backstay.volume.RunningOperation;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Takes a snapshot of a logged volume (rule M1). */
+record SnapshotTask(
+    ServerContext context,
+    VolumeMetadataStore<StorageVolumeMetadata> store,
+    LoggedVolumeService logged)
+    implements OperationTask<StorageVolumeMetadata, Work.Snapshot> {
+  @Override
+  public StorageVolumeMetadata admit(
+      StorageVolumeMetadata before, Command.StartOperation start, Work.Snapshot snapshot) {
+    return before;
+  }
+
+  @Override
+  public Completion<StorageVolumeMetadata> attempt(
+      RunningOperation operation, Work.Snapshot snapshot)
+      throws BackstayException, IOException, InterruptedException {
+    String volume = operation.volume();
+    try (var _ = context.devices().quiesce(volume)) {
+      return new Completion<>(
+          new WorkResult.SnapshotMade(
+              logged
+                  .served(volume, store.get(volume))
+                  .snapshot(snapshot.label(), Optional.of(operation.operationId()))),
+          before -> before);
+    } catch (CannotFreezeException e) {
+      throw hookError(volume, e);
+    }
+  }
+
+  static BackstayException hookError(String volume, CannotFreezeException e) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, e.getMessage())
+            .attempted("take a snapshot of " + volume)
+            .next(e.nextStep()));
+  }
+}

@@ -1,0 +1,104 @@
+package io.backstay.storage;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.OperationKind;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.server.ServerContext;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.volume.OperationHandler;
+import io.backstay.volume.OperationTask.BoundTask;
+import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.util.Collection;
+
+final class StorageOperationHandler implements OperationHandler<StorageVolumeMetadata> {
+  private final ServerContext context;
+  private final AddSourceTask addTask;
+  private final UpdateSourceTask<Work.Resize> resizeTask;
+  private final UpdateSourceTask<Work.SetVolume> setTask;
+  private final ClearSourceTask clearTask;
+  private final BackupTask<Work.FullBackup> fullBackupTask;
+  private final BackupTask<Work.HashBackup> hashBackupTask;
+  private final SnapshotTask snapshotTask;
+  private final InPlaceRestoreTask restoreTask;
+
+  StorageOperationHandler(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.addTask = new AddSourceTask(context, store, logged);
+    this.resizeTask =
+        new UpdateSourceTask<>(
+            context, store, logged, record -> new WorkResult.VolumeResized(record.sizeBytes()));
+    this.setTask =
+        new UpdateSourceTask<>(
+            context, store, logged, record -> new WorkResult.VolumeSet(record.version()));
+    this.clearTask = new ClearSourceTask(context, store, logged);
+    this.fullBackupTask = new BackupTask<>(context, store, logged);
+    this.hashBackupTask = new BackupTask<>(context, store, logged);
+    this.snapshotTask = new SnapshotTask(context, store, logged);
+    this.restoreTask = new InPlaceRestoreTask(context, store, logged);
+  }
+
+  @Override
+  public BoundTask<StorageVolumeMetadata, ?> taskFor(Work work) throws BackstayException {
+    if (!(work instanceof Work.StorageWork here))
+      throw OperationHandler.unsupportedError("a storage", work);
+    return switch (here) {
+      case Work.AddVolume add -> new BoundTask<>(addTask, add);
+      case Work.Resize resize -> new BoundTask<>(resizeTask, resize);
+      case Work.SetVolume set -> new BoundTask<>(setTask, set);
+      case Work.ClearVolume clear -> new BoundTask<>(clearTask, clear);
+      case Work.FullBackup backup -> new BoundTask<>(fullBackupTask, backup);
+      case Work.HashBackup backup -> new BoundTask<>(hashBackupTask, backup);
+      case Work.Snapshot snapshot -> new BoundTask<>(snapshotTask, snapshot);
+      case RestoreInPlaceRequest restore -> new BoundTask<>(restoreTask, restore);
+    };
+  }
+
+  @Override
+  public StorageVolumeMetadata admit(
+      StorageVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
+      throws BackstayException, IOException {
+    BoundTask<StorageVolumeMetadata, ?> boundTask = taskFor(start.work());
+    if (start.work() instanceof Work.AddVolume add && AddSourceTask.isSame(before, add))
+      return before;
+    VolumeKind kind = kind(before, start);
+    if (kind == VolumeKind.PLAIN && start.work() instanceof Work.Snapshot)
+      throw needsLogError(start);
+    StorageVolumeMetadata.stateTable(kind)
+        .admit(start.volume(), before.state(), start.work().kind(), running);
+    return boundTask.admit(before, start);
+  }
+
+  @Override
+  public StorageVolumeMetadata onParked(StorageVolumeMetadata before, LedgerEntry entry) {
+    return entry.work() instanceof RestoreInPlaceRequest ? restoreTask.onAborted(before) : before;
+  }
+
+  private VolumeKind kind(StorageVolumeMetadata before, Command.StartOperation start)
+      throws BackstayException {
+    if (before.record().isPresent()) return before.record().map(VolumeRecord::kind).get();
+    return switch (start.work()) {
+      case Work.AddVolume add -> context.recordVerifier().verify(add.record()).kind();
+      case RestoreInPlaceRequest restore when restore.record().isPresent() ->
+          context.recordVerifier().verify(restore.record().get()).kind();
+      default -> VolumeKind.PLAIN;
+    };
+  }
+
+  private static BackstayException needsLogError(Command.StartOperation start) {
+    return new BackstayException(
+        ErrorInfo.of(ErrorCode.NEEDS_LOG, "a plain volume has no log")
+            .attempted("take a snapshot of " + start.volume())
+            .next("run a full backup, or add the volume as a logged volume"));
+  }
+}

@@ -1,6 +1,0 @@
-package io.backstay.storage.log;
-
-import java.time.Instant;
-
-/** A position between two packs, and a time that separates the writes before and after it. */
-record Mark(long lsid, Instant time) {}

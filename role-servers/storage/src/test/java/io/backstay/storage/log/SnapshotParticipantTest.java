@@ -1,0 +1,204 @@
+package io.backstay.storage.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.BackstayException;
+import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.nbd.Export;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.twin.ManualTime;
+import io.backstay.twin.MortalTime;
+import io.backstay.wire.CommonSnapshotCommand;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Rule S5: one volume's part in a common snapshot, with a clock that only sleeping and the test
+ * advance.
+ */
+@Timeout(60)
+class SnapshotParticipantTest extends CutsGround {
+  private static final Duration TICK = Duration.ofMillis(1);
+  private static final Optional<String> LABEL = Optional.of("both");
+
+  private final ManualTime clock = new ManualTime(Instant.parse("2026-11-21T08:00:00Z"), 1);
+  private final MortalTime mortal =
+      new MortalTime(
+          new ForwardingEnv(clock) {
+            @Override
+            public void sleep(Duration duration) {
+              clock.advance(duration);
+            }
+          });
+  private SnapshotParticipant cut;
+  private Thread keeper;
+
+  @Override
+  LogContext context() {
+    return PartsOnDisk.of(
+        disk, mortal, new LogSettings(8 << 20, checkpointInterval, cutInterval, onFull));
+  }
+
+  @BeforeEach
+  void join() throws Exception {
+    make(64 << 20);
+    volume.openSession(1, UUID, 0);
+    CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
+    keeper =
+        mortal.fork(
+            "keeper",
+            () -> {
+              try {
+                volume.joinCommonSnapshot(ready::complete);
+              } catch (BackstayException | IOException | InterruptedException e) {
+                ready.completeExceptionally(e);
+              }
+            });
+    cut = ready.get();
+  }
+
+  @AfterEach
+  void endTheThreadsOfThisClock() {
+    disk.processDeath();
+    mortal.processDeath();
+  }
+
+  /** Starts a write that must be held. */
+  private CompletableFuture<Integer> heldWrite() {
+    CompletableFuture<Integer> answer = new CompletableFuture<>();
+    assertThat(volume.write(0, List.of(ByteBuffer.allocate(512)), 512, false, answer::complete))
+        .isEqualTo(Export.DEFERRED);
+    return answer;
+  }
+
+  private Instant holdAndRelease() throws Exception {
+    Instant common = cut.holdWrites();
+    clock.advance(TICK);
+    cut.releaseWrites(common);
+    return common;
+  }
+
+  /** Keeps advancing, because the keeper may be just about to start its wait. */
+  private void passUntilEnd(Duration step) throws InterruptedException {
+    do clock.advance(step);
+    while (!keeper.join(TICK));
+  }
+
+  @Test
+  void theSnapshotHasTheWritesBeforeTheHoldAndTheCommonTime() throws Exception {
+    write(BYTES);
+    byte[] before = model.clone();
+    Instant common = cut.holdWrites().plus(TICK);
+    CompletableFuture<Integer> held = heldWrite();
+    clock.advance(TICK.multipliedBy(2));
+    assertThat(client.flush()).as("flushes are not held").isZero();
+    assertThat(held).isNotDone();
+
+    cut.releaseWrites(common);
+    assertThat(held.get()).isZero();
+    write(4096);
+    Cut point = cut.awaitPoint();
+    cut.requestSnapshot(LABEL);
+    Cut snapshot = cut.awaitSnapshot();
+
+    assertThat(point.explicit()).isFalse();
+    assertThat(snapshot.explicit()).isTrue();
+    assertThat(snapshot.label()).isEqualTo(LABEL);
+    assertThat(List.of(point.time(), snapshot.time())).containsOnly(common);
+    byte[] image = new byte[BYTES];
+    WlogReplay.apply(volume.newLogReader(), cuts().getFirst().lsid(), snapshot.lsid(), image);
+    assertThat(Arrays.mismatch(image, before)).isEqualTo(-1);
+  }
+
+  @Test
+  void theHoldLastsUntilASlowClockHasPassedTheCommonTime() throws Exception {
+    Instant common = cut.holdWrites().plusMillis(100);
+    CompletableFuture<Instant> written = heldWrite().thenApply(_ -> clock.now());
+
+    cut.releaseWrites(common);
+
+    assertThat(written.get()).isAfter(common);
+  }
+
+  @Test
+  void aClockThatIsFarBehindIsRefused() throws Exception {
+    Instant common = cut.holdWrites().plusSeconds(1);
+
+    assertThat(refusal(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.CLOCK_SKEW);
+  }
+
+  @Test
+  void aHoldThatNobodyReleasesEndsByItselfAndIsNotConfirmed() throws Exception {
+    Instant common = cut.holdWrites();
+    CompletableFuture<Integer> held = heldWrite();
+
+    passUntilEnd(Duration.ofSeconds(1));
+
+    assertThat(held.get()).isZero();
+    assertThat(refusal(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(client.flush()).isZero();
+    volume.cut();
+    assertThat(cuts()).noneMatch(Cut::explicit);
+  }
+
+  @Test
+  void noSnapshotIsMadeIfTheCallerFallsSilentAfterTheRelease() throws Exception {
+    holdAndRelease();
+
+    passUntilEnd(CommonSnapshotCommand.IDLE_TIMEOUT);
+
+    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    volume.cut();
+    assertThat(cuts()).noneMatch(Cut::explicit);
+  }
+
+  @Test
+  void aSnapshotNeedsAConfirmedHold() throws Exception {
+    cut.holdWrites();
+
+    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+  }
+
+  @Test
+  void aCutThatFallsDueMeanwhileIsRecordedAfterTheSnapshot() throws Exception {
+    holdAndRelease();
+    Cut point = cut.awaitPoint();
+    writeMiB(33);
+    assertThat(client.flush()).isZero();
+    assertThat(cuts().getLast()).isEqualTo(point);
+
+    cut.requestSnapshot(LABEL);
+
+    assertThat(cut.awaitSnapshot().lsid()).isEqualTo(point.lsid());
+    assertThat(volume.cut().gid())
+        .as("after the snapshot and the cut at 32 MiB")
+        .isEqualTo(point.gid() + 3);
+  }
+
+  @Test
+  void thePointOfAConfirmedHoldSurvivesAPowerLossWithoutALabel() throws Exception {
+    write(4096);
+    Instant common = holdAndRelease();
+    assertThat(client.flush()).isZero();
+    Cut point = cut.awaitPoint();
+
+    disk.powerLoss(random);
+    open();
+
+    assertThat(cuts().getLast()).isEqualTo(point);
+    assertThat(point.time()).isEqualTo(common);
+    assertThat(point.label()).isEmpty();
+  }
+}

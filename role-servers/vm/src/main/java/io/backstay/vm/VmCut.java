@@ -1,0 +1,208 @@
+package io.backstay.vm;
+
+import io.backstay.model.VmDisk;
+import io.backstay.nbd.NbdBlockDevice;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Env;
+import io.backstay.seam.FrozenDisk;
+import io.backstay.vm.Libvirt.VmDescription;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A point-in-time view of a virtual machine's disks (rule V1) and definition (rule V8). The disks
+ * are read one at a time.
+ */
+final class VmCut {
+  private static final Logger LOG = LoggerFactory.getLogger(VmCut.class);
+
+  /** Prefix of a cut's change stamp, followed by the cut's id. */
+  private static final String STAMP = "VM ";
+
+  private final FrozenDisk.FreezeInfo freezeInfo;
+  private final Set<String> disks;
+  private final FrozenDiskSet frozen;
+  private final Optional<VmConfigBundle> definition;
+  private final Set<String> begun = new HashSet<>();
+  private final Set<String> read = new HashSet<>();
+  private final List<NbdBlockDevice> readers = new ArrayList<>();
+  private boolean isReleased;
+
+  private VmCut(
+      FrozenDisk.FreezeInfo freezeInfo,
+      Set<String> disks,
+      FrozenDiskSet frozen,
+      Optional<VmConfigBundle> definition) {
+    this.freezeInfo = freezeInfo;
+    this.disks = disks;
+    this.frozen = frozen;
+    this.definition = definition;
+  }
+
+  /**
+   * Captures the VM at this moment.
+   *
+   * @param owner identifies this server; the same for all of its processes
+   * @param targets disk targets; may include {@link VmDisk#DEFINITION}
+   * @param expected the disks that belong to the moment, even if they cannot be read now
+   */
+  static VmCut capture(
+      Libvirt libvirt,
+      VmSettingsStore settings,
+      DeviceProvider files,
+      Env env,
+      String owner,
+      VmDescription described,
+      List<String> targets,
+      Set<String> expected)
+      throws IOException {
+    VirtualMachine vm = described.vm();
+    String id = "%016x".formatted(env.random().nextLong());
+    List<String> disks = targets.stream().filter(target -> vm.disk(target).isPresent()).toList();
+    // Read just before the disks are captured, so that a failure leaves nothing to undo.
+    Optional<VmConfigBundle> definition = Optional.empty();
+    if (targets.contains(VmDisk.DEFINITION)) {
+      Set<String> excluded = settings.get().excludedParts(vm.uuid());
+      var stateFiles =
+          VmStateFiles.of(described.current(), libvirt.stateDirectories(), excluded).read();
+      if (described.autostart()) stateFiles.put(VmConfigBundle.AUTOSTART, new byte[0]);
+      definition =
+          Optional.of(
+              new VmConfigBundle(described.definition(), Optional.of(expected), stateFiles));
+    }
+    FrozenDiskSet frozen =
+        vm.isRunning() && !disks.isEmpty()
+            ? RunningVmDisks.freeze(libvirt, settings, owner, vm, disks, id, env)
+            : StoppedVmDisks.open(libvirt, files, vm, disks);
+    // Read the clock after the capture, so that no data in a point is newer than the point's time.
+    Instant now = env.now().truncatedTo(ChronoUnit.MILLIS);
+    return new VmCut(
+        new FrozenDisk.FreezeInfo(new ChangeStamp(STAMP + id), now),
+        Set.copyOf(disks),
+        frozen,
+        definition);
+  }
+
+  boolean hasDisk(String target) {
+    boolean isPart =
+        target.equals(VmDisk.DEFINITION) ? definition.isPresent() : disks.contains(target);
+    return isPart && !read.contains(target);
+  }
+
+  boolean hasOpenReaders() {
+    readers.removeIf(reader -> !reader.isOpen());
+    return !readers.isEmpty();
+  }
+
+  /** Whether a disk read has started but has been neither finished nor abandoned. */
+  boolean isInterrupted() {
+    return !read.containsAll(begun);
+  }
+
+  /** Whether an earlier attempt has begun to read the disk. */
+  boolean hasReadStarted(String target) {
+    return begun.contains(target);
+  }
+
+  boolean isFinished() {
+    return read.containsAll(disks) && !hasDisk(VmDisk.DEFINITION);
+  }
+
+  Instant time() {
+    return freezeInfo.time();
+  }
+
+  /**
+   * The disk as of this cut.
+   *
+   * @param onDone called when the disk is no longer needed
+   * @throws IOException if the cut is no longer available
+   */
+  FrozenDisk openDisk(String target, Runnable onDone) throws IOException {
+    begun.add(target);
+    if (target.equals(VmDisk.DEFINITION))
+      return new OpenDisk(target, definition.orElseThrow().asBlockDevice(), onDone);
+    frozen.requireValid();
+    NbdBlockDevice reader = NbdBlockDevice.connect(frozen.nbdEndpoint(target), target);
+    readers.add(reader);
+    return new OpenDisk(target, reader, onDone);
+  }
+
+  private final class OpenDisk implements FrozenDisk {
+    private final String target;
+    private final BlockDevice device;
+    private final Runnable onDone;
+
+    OpenDisk(String target, BlockDevice device, Runnable onDone) {
+      this.target = target;
+      this.device = device;
+      this.onDone = onDone;
+    }
+
+    @Override
+    public BlockDevice device() {
+      return device;
+    }
+
+    @Override
+    public Optional<FreezeInfo> freezeInfo() {
+      return Optional.of(freezeInfo);
+    }
+
+    @Override
+    public Consistency consistency() throws IOException {
+      if (!disks.contains(target)) return Consistency.COMPLETE;
+      frozen.requireValid();
+      return frozen.consistency();
+    }
+
+    @Override
+    public Optional<ChangedExtents> changesSince(ChangeStamp earlier) {
+      return disks.contains(target) && earlier.evidence().startsWith(STAMP)
+          ? frozen.changesSince(earlier.evidence().substring(STAMP.length()), target)
+          : Optional.empty();
+    }
+
+    @Override
+    public void onCommitted() {
+      if (disks.contains(target)) frozen.onCommitted(target);
+      onDone.run();
+    }
+
+    @Override
+    public void onAbandoned() {
+      if (disks.contains(target)) frozen.onAbandoned(target);
+      onDone.run();
+    }
+  }
+
+  /** Releases the guest once the last disk has been read. The definition stays readable. */
+  void markRead(String target) {
+    read.add(target);
+    if (read.containsAll(disks)) release();
+  }
+
+  /** Releases the cut; the guest continues unaffected. */
+  void release() {
+    if (isReleased) return;
+    isReleased = true;
+    for (NbdBlockDevice reader : readers) {
+      try {
+        reader.close();
+      } catch (IOException e) {
+        LOG.debug("{} does not close: {}", reader, e.toString());
+      }
+    }
+    frozen.release();
+  }
+}

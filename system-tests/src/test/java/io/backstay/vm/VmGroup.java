@@ -1,0 +1,137 @@
+package io.backstay.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.LiveGroup;
+import io.backstay.host.LocalGroup;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.nbd.NbdBlockDevice;
+import io.backstay.nbd.NbdClient;
+import io.backstay.nbd.NbdEndpoint;
+import io.backstay.twin.Await;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.junit.jupiter.api.function.Executable;
+
+/** A group of real processes beside a {@link TestVm}. */
+final class VmGroup implements AutoCloseable {
+  private final Path directory;
+  private final TestVm vm;
+  private final LiveGroup group;
+
+  private VmGroup(Path directory, TestVm vm) {
+    this.directory = directory;
+    this.vm = vm;
+    this.group = new LiveGroup(directory.resolve("group"));
+  }
+
+  static VmGroup up(Path directory, TestVm vm) throws Exception {
+    VmGroup group = new VmGroup(directory, vm);
+    group.other("up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
+    return group;
+  }
+
+  /** Runs a command in this process. */
+  LiveGroup.Ran backstay(String... arguments) {
+    return group.backstay(arguments);
+  }
+
+  /**
+   * Runs a command in its own process, so that the servers it starts find the test's {@code virsh}.
+   */
+  JsonNode other(String... arguments) throws Exception {
+    int exit = exit(arguments);
+    assertThat(exit).as(Files.readString(directory.resolve("err"))).isZero();
+    return Cbor.jsonMapper().readTree(directory.resolve("out").toFile());
+  }
+
+  /** Like {@link #other}, for a command that must fail. Returns all of its output. */
+  String refused(String... arguments) throws Exception {
+    assertThat(exit(arguments)).isNotZero();
+    return Files.readString(directory.resolve("out")) + Files.readString(directory.resolve("err"));
+  }
+
+  private int exit(String... arguments) throws Exception {
+    List<String> line = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
+    line.addAll(List.of("-o", "json"));
+    line.addAll(List.of(arguments));
+    Path out = directory.resolve("out");
+    Path err = directory.resolve("err");
+    ProcessBuilder builder =
+        new ProcessBuilder(line).redirectOutput(out.toFile()).redirectError(err.toFile());
+    builder.environment().put("PATH", vm.path());
+    builder.environment().put("BACKSTAY_DIR", directory.resolve("group").toString());
+    builder.environment().put("XDG_CONFIG_HOME", vm.directory().toString());
+    builder.environment().put("LC_ALL", "C.UTF-8");
+    return builder.start().waitFor();
+  }
+
+  /** The kinds of problem that {@code doctor} finds. */
+  List<String> findings() {
+    return backstay("doctor").json().path("findings").findValuesAsText("kind");
+  }
+
+  long pid(String server) throws InterruptedException {
+    return group.pid(server);
+  }
+
+  /** Sends SIGKILL. The supervisor restarts the server. */
+  void kill(String server) throws InterruptedException {
+    group.kill(server);
+  }
+
+  /** The Java API of the group. The caller must close it. */
+  LocalGroup local() {
+    return LocalGroup.of(group.directory());
+  }
+
+  void withoutRestarts(Executable steps) throws Throwable {
+    group.withoutRestarts(steps);
+  }
+
+  /** The archive may have been killed right after a backup. */
+  void awaitArchive(String volume) {
+    Await.until("an answer", () -> backstay("point", "list", volume).exitCode() == 0);
+  }
+
+  /** The gids of a volume's points by their times. */
+  NavigableMap<Instant, Long> points(String volume) {
+    NavigableMap<Instant, Long> points = new TreeMap<>();
+    for (JsonNode point : backstay("point", "list", volume).fitting("point-list"))
+      points.put(Instant.parse(point.path("time").asText()), point.path("gid").asLong());
+    return points;
+  }
+
+  byte[] read(String volume, long gid) throws IOException {
+    JsonNode export =
+        backstay("export", "open", volume, "--gid", Long.toString(gid)).fitting("export-open");
+    String name = export.path("name").asText();
+    try (NbdBlockDevice disk =
+        NbdBlockDevice.connect(
+            NbdEndpoint.of(NbdClient.address(export.path("nbdUri").asText())), name)) {
+      byte[] all = new byte[(int) disk.sizeBytes()];
+      for (long at = 0; (at = disk.nextDataOffset(at)) < all.length; ) {
+        int length = (int) Math.min(1 << 20, all.length - at);
+        disk.read(at, ByteBuffer.wrap(all, (int) at, length));
+        at += length;
+      }
+      return all;
+    } finally {
+      backstay("export", "close", volume, name, "--yes").fitting("export-close");
+    }
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    group.close();
+  }
+}

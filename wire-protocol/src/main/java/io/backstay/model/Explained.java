@@ -1,6 +1,0 @@
-package io.backstay.model;
-
-/** An exception that says what was attempted, what was found and what to do next. */
-public interface Explained {
-  Refusal refusal();
-}

@@ -1,0 +1,62 @@
+package io.backstay.model;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The passes that were ended early (rule W2). Every server has them in its copy of the catalog, so
+ * a revocation stays in effect while the catalog is unreachable.
+ *
+ * @param upTo all passes issued up to this time are revoked
+ * @param tokens later passes that were revoked individually, at most {@link #TOKENS_MAX}
+ */
+public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
+  public static final RevocationList NONE = new RevocationList(Instant.EPOCH, List.of());
+
+  /** Beyond this number, the oldest entry is replaced by revoking all passes up to its time. */
+  public static final int TOKENS_MAX = 256;
+
+  /**
+   * @param id the id of a pass; or a name, for all passes that were issued to it until {@code
+   *     issued}
+   * @param end when the pass would have expired
+   */
+  public record RevokedToken(String id, Instant issued, Instant end) {
+    boolean matches(AccessToken token) {
+      return id.equals(token.id()) || id.equals(token.name()) && !token.issued().isAfter(issued);
+    }
+  }
+
+  public RevocationList {
+    Objects.requireNonNull(upTo, "upTo");
+    tokens = List.copyOf(tokens);
+  }
+
+  public boolean isRevoked(AccessToken token) {
+    return !token.issued().isAfter(upTo) || tokens.stream().anyMatch(one -> one.matches(token));
+  }
+
+  /** These revocations, plus one pass. */
+  public RevocationList withRevoked(RevokedToken token, Instant now) {
+    List<RevokedToken> all = new ArrayList<>(tokens);
+    all.removeIf(one -> one.id().equals(token.id()));
+    all.add(token);
+    if (all.size() > TOKENS_MAX) all.removeIf(one -> one.end().isBefore(now));
+    RevocationList next = new RevocationList(upTo, all);
+    return all.size() > TOKENS_MAX
+        ? next.withAllUpTo(
+            Collections.min(all, Comparator.comparing(RevokedToken::issued)).issued())
+        : next;
+  }
+
+  /** These revocations, plus all passes issued up to the given time. */
+  public RevocationList withAllUpTo(Instant time) {
+    if (!time.isAfter(upTo)) return this;
+    return new RevocationList(
+        time, tokens.stream().filter(one -> one.issued().isAfter(time)).toList());
+  }
+}

@@ -1,0 +1,81 @@
+package io.backstay.model;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A virtual machine, as the storage server on its host sees it.
+ *
+ * @param prefix of the volumes that it has, or would get
+ * @param archives where its first backup goes; empty to let Backstay choose
+ * @param stateFiles what is backed up with the definition, for people: "TPM state" and so on
+ * @param omissions the parts other than disks that are neither backed up nor excluded
+ * @param scratch present if its last backups ran out of scratch space (rule V11)
+ * @param rehearsal the last one on this host (rule V17)
+ */
+public record VmInfo(
+    String name,
+    String uuid,
+    boolean running,
+    Coverage coverage,
+    String prefix,
+    List<String> archives,
+    List<Disk> disks,
+    List<String> stateFiles,
+    List<OmittedDevice> omissions,
+    Optional<ScratchShortage> scratch,
+    Optional<RehearsalResult> rehearsal) {
+
+  /** What operators have decided about the VM on this host. */
+  public enum Coverage {
+    UNDECIDED,
+    INCLUDED,
+    EXCLUDED
+  }
+
+  /**
+   * @param sizeBytes as the guest sees it; empty if unknown
+   * @param problem why the disk cannot be backed up now
+   */
+  public record Disk(
+      String target,
+      Optional<Long> sizeBytes,
+      Optional<String> source,
+      boolean excluded,
+      Optional<String> problem) {}
+
+  /**
+   * @param part the name by which an operator can exclude it, such as "sda" or "hostdev0"
+   * @param description what it is, and why it is not backed up
+   */
+  public record OmittedDevice(String part, String description) {}
+
+  /**
+   * @param failures number of consecutive backups that failed
+   * @param neededBytes the space that suffices even if the guest overwrites everything
+   */
+  public record ScratchShortage(int failures, String directory, long neededBytes) {}
+
+  /**
+   * @param seconds from the start of the VM until the outcome was known
+   * @param screenshot a file on the host; empty if the guest booted, or never started
+   */
+  public record RehearsalResult(
+      Instant time, Outcome outcome, double seconds, Optional<String> screenshot) {
+    /** Only an answer from the guest agent counts as success. */
+    public enum Outcome {
+      BOOTED,
+      UNCONFIRMED,
+      FAILED
+    }
+  }
+
+  /** The disks that backups should include. */
+  public List<VmDisk> includedDisks() {
+    return disks.stream()
+        .filter(disk -> !disk.excluded() && disk.problem().isEmpty())
+        .map(disk -> new VmDisk(uuid, disk.target()))
+        .toList();
+  }
+}

@@ -1,0 +1,45 @@
+package io.backstay.wire;
+
+import io.backstay.model.SignedContent;
+
+/**
+ * Storage server to archive: read the points of a virtual machine that is being restored (rule
+ * V13). The data travels over the group's own TLS connections, so archives need no NBD port.
+ */
+public sealed interface RemoteReadCommand extends Command.ForRemoteRead {
+  /** The most bytes that one command reads. */
+  int PART_BYTES = 512 << 10;
+
+  /** A signed {@link io.backstay.model.VmReadPermission}. */
+  SignedContent access();
+
+  String volume();
+
+  /** Answered by {@link Reply.Points}. */
+  record ListRemotePoints(SignedContent access, Command.ListPoints list)
+      implements RemoteReadCommand {
+    @Override
+    public String volume() {
+      return list.volume();
+    }
+  }
+
+  /** Answered by {@link Reply.RemoteBytes}. */
+  record ReadRemoteBytes(
+      SignedContent access, String volume, long gid, long offset, int lengthBytes)
+      implements RemoteReadCommand {
+    public ReadRemoteBytes {
+      if (offset < 0 || lengthBytes < 1 || lengthBytes > PART_BYTES)
+        throw new IllegalArgumentException(
+            "cannot read %d bytes at offset %d".formatted(lengthBytes, offset));
+    }
+  }
+
+  /** Answered by the {@link Reply.RemoteExtent} that begins at the offset. */
+  record FindRemoteExtent(SignedContent access, String volume, long gid, long offset)
+      implements RemoteReadCommand {
+    public FindRemoteExtent {
+      if (offset < 0) throw new IllegalArgumentException("the offset is negative: " + offset);
+    }
+  }
+}

@@ -1,0 +1,153 @@
+package io.backstay.diagnosis;
+
+import io.backstay.activity.ActivityRpcClient;
+import io.backstay.model.VolumeRecord;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The known facts about one volume, with their times (rule P2).
+ *
+ * @param catalog name of the catalog
+ * @param recordCondition condition of the volume's record in the catalog
+ * @param record the newest known record
+ * @param replies the servers' current responses; unreachable servers are omitted
+ * @param lastSeen time of each server's last response, if any
+ * @param source what the storage server found at the data path, if requested
+ * @param own that server's default paths for data and log, if requested
+ */
+public record VolumeEvidence(
+    String catalog,
+    CopyCondition recordCondition,
+    VolumeRecord record,
+    Map<String, Reply.Volumes> replies,
+    Map<String, Instant> lastSeen,
+    Optional<Reply.DeviceFound> source,
+    Optional<Reply.DefaultPaths> own,
+    Instant now) {
+  /** Creates the evidence before the storage server has been asked for details. */
+  public VolumeEvidence(
+      String catalog,
+      CopyCondition recordCondition,
+      VolumeRecord record,
+      Map<String, Reply.Volumes> replies,
+      Map<String, Instant> lastSeen,
+      Instant now) {
+    this(
+        catalog,
+        recordCondition,
+        record,
+        replies,
+        lastSeen,
+        Optional.empty(),
+        Optional.empty(),
+        now);
+  }
+
+  public VolumeEvidence {
+    replies = Map.copyOf(replies);
+    lastSeen = Map.copyOf(lastSeen);
+  }
+
+  /** Queries a storage server; empty if it does not respond. */
+  public interface StorageQuery {
+    <T extends Reply> Optional<T> call(String server, Command command, Class<T> expected);
+  }
+
+  /** Whether the volume is retired, and its storage server does not claim otherwise. */
+  public boolean isRetired() {
+    return record.retired().isPresent() && infoAt(record.storage()).isEmpty();
+  }
+
+  /**
+   * The queries that {@link #withDeviceInfo} sends; none if the storage server's copy is healthy.
+   */
+  public List<Command> pendingQueries() {
+    if (isRetired()) return List.of();
+    String storage = record.storage();
+    // The storage server's report on a VM disk is complete, and libvirt may be slow to answer.
+    if (record.source().vmId().isPresent() && infoAt(storage).isPresent()) return List.of();
+    if (!isReachable(storage)
+        || infoAt(storage).filter(info -> info.problems().isEmpty()).isPresent()) return List.of();
+    return List.of(examineDevice(), findOwnPlace());
+  }
+
+  /** Asks the storage server about the file or device at the data path, if necessary. */
+  public VolumeEvidence withDeviceInfo(StorageQuery query) {
+    if (pendingQueries().isEmpty()) return this;
+    return new VolumeEvidence(
+        catalog,
+        recordCondition,
+        record,
+        replies,
+        lastSeen,
+        query.call(record.storage(), examineDevice(), Reply.DeviceFound.class),
+        query.call(record.storage(), findOwnPlace(), Reply.DefaultPaths.class),
+        now);
+  }
+
+  private Command examineDevice() {
+    return new Command.ExamineDevice(record.device(), Optional.empty());
+  }
+
+  private Command findOwnPlace() {
+    return new Command.FindDefaultPaths(record.volume());
+  }
+
+  public boolean isReachable(String server) {
+    return replies.containsKey(server);
+  }
+
+  public Optional<Reply.VolumeInfo> infoAt(String server) {
+    return Optional.ofNullable(replies.get(server))
+        .flatMap(volumes -> ActivityRpcClient.known(volumes, record.volume()));
+  }
+
+  /** Describes volume data that other servers have but the storage server lacks (rule P3). */
+  public Optional<String> describeRollback() {
+    return infoAt(record.storage())
+        .flatMap(info -> info.findProblem(ReportedProblem.Kind.ROLLED_BACK))
+        .map(ReportedProblem::found);
+  }
+
+  /**
+   * The gid up to which the storage server has discarded log data already sent to a proxy. Empty if
+   * nothing was discarded or the storage server does not respond.
+   */
+  Optional<Long> discardedGid() {
+    return infoAt(record.storage())
+        .flatMap(Reply.VolumeInfo::log)
+        .flatMap(Reply.LogInfo::shipping)
+        .flatMap(Reply.ShippingInfo::releasedGid);
+  }
+
+  Optional<Long> latestGid(String archive) {
+    return infoAt(archive).flatMap(Reply.VolumeInfo::chain).flatMap(Reply.ChainInfo::latestGid);
+  }
+
+  /** Whether an archive has all the log data that the storage server has discarded. */
+  public boolean isArchived() {
+    if (infoAt(record.storage()).flatMap(Reply.VolumeInfo::log).isEmpty()) return false;
+    long discarded = discardedGid().orElse(Long.MIN_VALUE);
+    return record.archives().stream()
+        .anyMatch(archive -> latestGid(archive).filter(gid -> gid >= discarded).isPresent());
+  }
+
+  /**
+   * The archive to compare with the source to resolve this finding. This is the primary archive,
+   * unless it has lost its points and another archive still has points.
+   */
+  public String comparisonArchive(VolumeCopy finding) {
+    if (finding.kind() == VolumeCopy.Kind.ARCHIVE) return finding.server();
+    return Stream.concat(Stream.of(record.primary()), record.archives().stream())
+        .filter(archive -> infoAt(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent())
+        .findFirst()
+        .orElse(record.primary());
+  }
+}

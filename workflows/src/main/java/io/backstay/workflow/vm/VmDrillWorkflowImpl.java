@@ -1,0 +1,74 @@
+package io.backstay.workflow.vm;
+
+import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.OperationKind;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmRestorePreview;
+import io.backstay.model.VmRestoreRequest;
+import io.backstay.workflow.core.DurationParser;
+import io.backstay.workflow.core.RunSteps;
+import java.util.Optional;
+
+/** The storage server does the work, and removes the copy even if this run is lost. */
+public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.RESTORE);
+
+  @Override
+  public Result run(Input input) {
+    steps.begin(input);
+    VmRestorePlan plan =
+        steps.plan(
+            VmPlanActivities.class, planner -> planner.planVm(input.volume(), input.storage()));
+    VmRestoreRequest order =
+        VmRestoreRequest.builder()
+            .volume(input.volume())
+            .storage(plan.storage())
+            .purpose(VmRestoreRequest.Purpose.REHEARSAL)
+            .directory(Optional.ofNullable(input.directory()))
+            .timeout(Optional.ofNullable(input.timeout()).map(DurationParser::parse))
+            .build();
+    VmSteps vm = new VmSteps(steps, plan);
+    Result result =
+        vm.withPreparedVm(order, input.grant(), preview -> boot(vm, order.volumePrefix(), preview));
+    steps.progressLog().finish();
+    return result;
+  }
+
+  private static Result boot(VmSteps machine, String vm, VmRestorePreview preview) {
+    String host = machine.plan().host();
+    VmInfo.RehearsalResult outcome =
+        machine
+            .launch(preview.vm(), "waiting for the guest to boot on " + host, 0)
+            .rehearsal()
+            .orElseThrow(() ->
+                ApplicationFailures.of(
+                    ErrorInfo.of(ErrorCode.CANCELLED, "the drill was cancelled")));
+    String attempted = "boot %s as of %s".formatted(vm, preview.time());
+    String screen =
+        outcome
+            .screenshot()
+            .map(file -> "; its screen is in %s:%s".formatted(host, file))
+            .orElse("");
+    return switch (outcome.outcome()) {
+      case BOOTED -> new Result(vm, host, preview.time(), outcome.seconds(), preview.warnings());
+      case UNCONFIRMED ->
+          throw ApplicationFailures.of(
+              ErrorInfo.of(ErrorCode.NOT_CONFIRMED, "started, not confirmed")
+                  .attempted(attempted)
+                  .found("the VM has no guest agent" + screen)
+                  .next(
+                      "look at the screenshot. For automatic checks, give the VM an agent channel and install qemu-guest-agent"));
+      case FAILED ->
+          throw ApplicationFailures.of(
+              ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, "the guest did not boot")
+                  .attempted(attempted)
+                  .found(
+                      "its agent had not answered after %d s%s"
+                          .formatted(Math.round(outcome.seconds()), screen))
+                  .next(
+                      "look at the screenshot, and check that the original boots and runs qemu-guest-agent; a slow guest needs a longer --timeout"));
+    };
+  }
+}

@@ -1,0 +1,146 @@
+package io.backstay.policy;
+
+import static io.backstay.policy.RunQueue.RunState.WAITING;
+import static io.backstay.policy.RunQueue.RunState.WORKING;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.policy.ForEachPlan.ChildSpec;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Cbor;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Which volumes start when (rules G7, G9). */
+class RunQueueTest {
+  private final List<ChildSpec> runs = new ArrayList<>();
+
+  private void add(String volume, String host, String... servers) {
+    runs.add(new ChildSpec(volume, "id/" + volume, "", null, null, host, List.of(servers)));
+  }
+
+  private void addAt(String storage, String... volumes) {
+    for (String volume : volumes) add(volume, null, storage, "a0");
+  }
+
+  private ForEachPlan plan() {
+    return new ForEachPlan(new Plan.Head(false), "*", "FullBackup", runs, null);
+  }
+
+  private RunQueue queued(int atOnce) {
+    RunQueue runQueue = new RunQueue(plan(), atOnce);
+    runQueue.enqueue(runs.stream().map(ChildSpec::volume).toList());
+    return runQueue;
+  }
+
+  private static List<String> start(RunQueue runQueue) {
+    return runQueue.dequeueReady().stream()
+        .flatMap(runGroup -> runGroup.volumes().stream())
+        .toList();
+  }
+
+  @Test
+  void eachStorageHasItsOwnLimit() {
+    addAt("s0", "a", "b", "c");
+    addAt("s1", "x", "y", "z");
+    RunQueue runQueue = queued(2);
+    List<RunQueue.RunGroup> first = runQueue.dequeueReady();
+
+    assertThat(first).flatMap(RunQueue.RunGroup::volumes).containsExactly("a", "b", "x", "y");
+    assertThat(start(runQueue)).isEmpty();
+    runQueue.ended(first.getLast());
+    assertThat(start(runQueue)).containsExactly("z");
+  }
+
+  @Test
+  void aWaitingRunDoesNotCount() {
+    addAt("s0", "a", "b", "c");
+    RunQueue runQueue = queued(1);
+    assertThat(start(runQueue)).containsExactly("a");
+
+    runQueue.updateOpenRuns(Map.of("id/a", WORKING));
+    assertThat(start(runQueue)).isEmpty();
+    runQueue.updateOpenRuns(Map.of("id/a", WAITING));
+    assertThat(start(runQueue)).containsExactly("b");
+  }
+
+  @Test
+  void aWorkingRunOfAnEarlierRoundCountsAndItsVolumeIsSkipped() {
+    addAt("s0", "a", "b", "c");
+    RunQueue runQueue = queued(2);
+    runQueue.updateOpenRuns(Map.of("id/a", WORKING, "id/of-another-schedule", WORKING));
+
+    assertThat(runQueue.dropBusy()).containsExactly("a");
+    assertThat(start(runQueue)).containsExactly("b");
+  }
+
+  @Test
+  void anOutdatedListOfOpenRunsBlocksNothing() {
+    addAt("s0", "a", "b");
+    RunQueue runQueue = queued(1);
+    runQueue.ended(runQueue.dequeueReady().getFirst());
+    runQueue.updateOpenRuns(Map.of("id/a", WORKING));
+
+    assertThat(start(runQueue)).containsExactly("b");
+  }
+
+  @Test
+  void theDisksOfAVmCountAsOneAndStartTogether() {
+    add("a", "web", "s0", "a0");
+    addAt("s0", "b", "c");
+    add("d", "web", "s0", "a0");
+    add("e", "web", "s0", "a0");
+
+    assertThat(start(queued(2))).containsExactly("a", "d", "e", "b");
+
+    RunQueue later = queued(2);
+    later.updateOpenRuns(Map.of("id/d", WORKING));
+    assertThat(later.dropBusy()).containsExactly("a", "d", "e");
+  }
+
+  @Test
+  void aDeadArchiveCollectsFewWaitingRunsAndBlocksNoOtherVolume() {
+    for (int i = 0; i < 200; i++) add("dead" + i, null, "s0", "a1");
+    addAt("s0", "fine");
+    RunQueue runQueue = queued(4);
+    Map<String, RunQueue.RunState> open = new HashMap<>();
+    for (List<String> next = start(runQueue); !next.isEmpty(); next = start(runQueue)) {
+      next.forEach(volume -> open.put("id/" + volume, WAITING));
+      runQueue.updateOpenRuns(open);
+    }
+
+    assertThat(open).containsKey("id/fine").hasSize(RunQueue.WAITING_MAX + 1);
+  }
+
+  @Test
+  void volumesThatTheLastRoundDidNotReachComeFirst() {
+    addAt("s0", "a", "b", "c");
+    RunQueue runQueue = new RunQueue(plan(), 1);
+    runQueue.enqueue(List.of("c", "cleared"));
+    runQueue.enqueue(List.of("a", "b", "c"));
+
+    assertThat(runQueue.queued()).containsExactly("c", "a", "b");
+  }
+
+  @Test
+  void thePlanOfAFullGroupFitsIntoATemporalPayload() throws Exception {
+    for (int i = 0; i < CatalogView.VOLUMES_MAX; i++) {
+      String name = "%063d".formatted(i);
+      List<String> servers = List.of("storage-in-rack-17", "archive-in-rack-18");
+      runs.add(
+          new ChildSpec(
+              name,
+              "full-backup/" + name,
+              "full backup of " + name,
+              null,
+              "FullBackup",
+              "u".repeat(50),
+              servers));
+    }
+
+    assertThat(Cbor.jsonMapper().writeValueAsBytes(plan())).hasSizeLessThan(2 << 20);
+    assertThat(plan().description()).endsWith("and 3990 more");
+  }
+}
