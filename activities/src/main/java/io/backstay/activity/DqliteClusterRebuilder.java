@@ -68,9 +68,9 @@ record DqliteClusterRebuilder(ActivityRpcClient calls, Runnable heartbeat) {
       String address = addresses.get(i);
       String server = clusterSpec.places().get(i).server();
       Reply.DqliteFound dqliteFound = found.get(i);
-      for (ClusterRebuilder.RebuiltNode one : made)
-        if (one.node().address().equals(address))
-          send(one.directory(), server, dqliteFound.path(), clusterSpec.run());
+      for (ClusterRebuilder.RebuiltNode node : made)
+        if (node.node().address().equals(address))
+          send(node.directory(), server, dqliteFound.path(), clusterSpec.run());
       exchanged.add(
           new DqliteSwapPlan.Node(server, dqliteFound.path(), address, dqliteFound.state()));
     }
@@ -235,8 +235,8 @@ record DqliteClusterRebuilder(ActivityRpcClient calls, Runnable heartbeat) {
 
   void quarantine(DqliteSwapPlan exchange, String originalRunId, Optional<SignedContent> grant) {
     for (int i = 0; i < exchange.nodes().size(); i++) {
-      var aside = new DqliteCommand.QuarantineDqlite(exchange, i, originalRunId, grant);
-      call(exchange.nodes().get(i).server(), aside, Reply.Done.class);
+      var quarantine = new DqliteCommand.QuarantineDqlite(exchange, i, originalRunId, grant);
+      call(exchange.nodes().get(i).server(), quarantine, Reply.Done.class);
       heartbeat.run();
     }
   }

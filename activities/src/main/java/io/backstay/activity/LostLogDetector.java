@@ -99,7 +99,8 @@ record LostLogDetector(ActivityRpcClient calls, AwaitedPoint point) {
 
   private boolean isWaitedFor(Reply.SpoolInfo spool) {
     return spool.deliveries().stream()
-        .anyMatch(one -> point.archives().contains(one.archive()) && one.diffs() > 0);
+        .anyMatch(
+            delivery -> point.archives().contains(delivery.archive()) && delivery.diffs() > 0);
   }
 
   private ErrorInfo lostError(Reply.LogInfo log) {

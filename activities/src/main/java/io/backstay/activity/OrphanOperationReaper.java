@@ -28,14 +28,14 @@ record OrphanOperationReaper(RunLiveness liveness) {
     if (request.epoch() > 0 && !request.work().isDestructive()) return;
     Reply reply = sender.call(new Command.ListOperations(Optional.of(request.volume())));
     if (!(reply instanceof Reply.Operations operations)) return;
-    for (OperationReport one : operations.reports()) {
-      if (!isAbandoned(one, Command.StartOperation.runIdOf(request.operation()))) continue;
+    for (OperationReport report : operations.reports()) {
+      if (!isAbandoned(report, Command.StartOperation.runIdOf(request.operation()))) continue;
       LOG.info(
           "{} has ended: stopping its {} operation",
-          one.requester().workflowId(),
-          one.kind().externalName());
-      sender.call(new Command.CancelOperation(one.operation(), one.volume()));
-      sender.call(new Command.ReleaseHold(one.operation(), one.volume()));
+          report.requester().workflowId(),
+          report.kind().externalName());
+      sender.call(new Command.CancelOperation(report.operation(), report.volume()));
+      sender.call(new Command.ReleaseHold(report.operation(), report.volume()));
     }
   }
 

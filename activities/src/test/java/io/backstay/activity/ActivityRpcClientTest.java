@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
 import io.backstay.seam.WakeSignal;
-import io.backstay.twin.OtherGate;
+import io.backstay.twin.AdjustedTimeoutSignal;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -41,7 +41,7 @@ class ActivityRpcClientTest {
       new ForwardingEnv(Env.system()) {
         @Override
         public WakeSignal newSignal() {
-          return new OtherGate(delegate.newSignal(), atMost -> atMost.dividedBy(4));
+          return new AdjustedTimeoutSignal(delegate.newSignal(), atMost -> atMost.dividedBy(4));
         }
       };
 

@@ -19,7 +19,7 @@ public record DqliteDirectories(Path parent) {
           .resolve("dqlite/src/test/resources/dqlite/node1");
 
   /** Creates new directories. */
-  public static DqliteDirectories in(Path parent) {
+  public static DqliteDirectories create(Path parent) {
     DqliteDirectories made = new DqliteDirectories(parent);
     try {
       if (Files.exists(parent)) deleteAll(parent);
@@ -33,7 +33,7 @@ public record DqliteDirectories(Path parent) {
   private void make(String name) throws IOException {
     Path node = Files.createDirectories(parent.resolve(name));
     try (Stream<Path> files = Files.list(MODEL)) {
-      for (Path file : files.filter(one -> !one.toString().endsWith(".yaml")).toList())
+      for (Path file : files.filter(path -> !path.toString().endsWith(".yaml")).toList())
         Files.copy(file, node.resolve(file.getFileName()));
     }
   }

@@ -14,7 +14,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -50,7 +50,7 @@ final class MemoryCatalog {
   private final List<ServerRecord> servers;
   private final Map<String, VolumeRecord> records = new TreeMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
-  private final List<Reservation> held = new ArrayList<>();
+  private final List<Reservation> reservations = new ArrayList<>();
   private final Map<String, ScheduleRecord> schedules = new TreeMap<>();
   private final Map<String, Instant> began = new TreeMap<>();
 
@@ -75,15 +75,16 @@ final class MemoryCatalog {
     return server;
   }
 
-  Reply answer(Command command) throws BackstayException {
+  Reply handle(Command command) throws BackstayException {
     return switch (command) {
       case Command.ReadCatalog _ -> all();
       case Command.ReserveVolume reserve -> reserve(reserve);
       case Command.ReleaseReservation release -> {
-        for (Reservation it : held()) {
-          if (!it.volume().equals(release.volume()) || it.epoch() != release.epoch()) continue;
-          held.remove(it);
-          if (it.operation().isDestructive()) end(it.originalRunId());
+        for (Reservation reservation : reservations()) {
+          if (!reservation.volume().equals(release.volume())
+              || reservation.epoch() != release.epoch()) continue;
+          reservations.remove(reservation);
+          if (reservation.operation().isDestructive()) end(reservation.originalRunId());
         }
         yield new Reply.Done();
       }
@@ -171,7 +172,7 @@ final class MemoryCatalog {
   }
 
   private Reply reserve(Command.ReserveVolume wanted) {
-    for (Reservation holder : List.copyOf(held)) {
+    for (Reservation holder : List.copyOf(reservations)) {
       if (!holder.volume().equals(wanted.volume())) continue;
       boolean same =
           holder.workflowId().equals(wanted.workflowId())
@@ -179,7 +180,7 @@ final class MemoryCatalog {
               && holder.operation() == wanted.operation();
       if (same) return new Reply.Reserved(holder);
       if (wanted.supersedes().equals(Optional.of(holder.epoch()))) {
-        held.remove(holder);
+        reservations.remove(holder);
       } else if (!ConcurrencyRules.canRunConcurrently(wanted.operation(), holder.operation())) {
         return new Reply.Refused(
             ErrorInfo.of(ErrorCode.ALREADY_RUNNING, wanted.volume() + " is held"),
@@ -195,7 +196,7 @@ final class MemoryCatalog {
             wanted.inputHash(),
             epochs.merge(wanted.volume(), 1L, Long::sum),
             env.now());
-    held.add(given);
+    reservations.add(given);
     return new Reply.Reserved(given);
   }
 
@@ -212,7 +213,10 @@ final class MemoryCatalog {
   }
 
   private void fence(String volume, long epoch) throws BackstayException {
-    if (held.stream().anyMatch(it -> it.volume().equals(volume) && it.epoch() == epoch)) return;
+    if (reservations.stream()
+        .anyMatch(
+            reservation -> reservation.volume().equals(volume) && reservation.epoch() == epoch))
+      return;
     throw new BackstayException(ErrorCode.FENCED, "epoch %d lost %s".formatted(epoch, volume));
   }
 
@@ -229,13 +233,13 @@ final class MemoryCatalog {
     records.remove(volume);
   }
 
-  void hold(Reservation reservation) {
+  void addReservation(Reservation reservation) {
     epochs.put(reservation.volume(), reservation.epoch());
-    held.add(reservation);
+    reservations.add(reservation);
   }
 
-  List<Reservation> held() {
-    return List.copyOf(held);
+  List<Reservation> reservations() {
+    return List.copyOf(reservations);
   }
 
   /** Null if there is none. */
@@ -243,18 +247,23 @@ final class MemoryCatalog {
     return records.get(volume);
   }
 
-  boolean knows(String volume) {
+  boolean hasVolume(String volume) {
     return records.containsKey(volume);
   }
 
   private Reply.CatalogRecords all() {
-    return Brief.catalogRecords(
-        MARK, "g", servers, records.values().stream().map(MemoryCatalog::sign).toList(), held());
+    return RecordFixtures.catalogRecords(
+        MARK,
+        "g",
+        servers,
+        records.values().stream().map(MemoryCatalog::sign).toList(),
+        reservations());
   }
 
   CatalogView view(Instant confirmed) {
     Map<String, SignedContent> signed = new HashMap<>();
     records.forEach((volume, record) -> signed.put(volume, sign(record)));
-    return Brief.catalogView(MARK, "g", confirmed, servers, records, signed, held());
+    return RecordFixtures.catalogView(
+        MARK, "g", confirmed, servers, records, signed, reservations());
   }
 }

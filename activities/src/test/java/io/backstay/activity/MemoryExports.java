@@ -51,7 +51,8 @@ final class MemoryExports {
   Reply list(Command.ListExports list) {
     return new Reply.Exports(
         open.values().stream()
-            .filter(it -> list.volume().isEmpty() || list.volume().get().equals(it.volume()))
+            .filter(
+                export -> list.volume().isEmpty() || list.volume().get().equals(export.volume()))
             .toList());
   }
 }

@@ -5,7 +5,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.WaitReason;
 import io.backstay.model.WorkResult;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import java.time.Instant;
 import java.util.Optional;
@@ -19,7 +19,7 @@ final class MemoryOperation {
   long startedAt;
   Instant lastProgress;
   Optional<WorkResult> result = Optional.empty();
-  Optional<ErrorInfo> refusal = Optional.empty();
+  Optional<ErrorInfo> error = Optional.empty();
   Optional<WaitReason> waiting = Optional.empty();
 
   MemoryOperation(Command.StartOperation start, long startedAt, Instant now) {
@@ -39,13 +39,13 @@ final class MemoryOperation {
     result = Optional.of(with);
   }
 
-  void refuse(ErrorInfo why) {
+  void refuse(ErrorInfo reason) {
     state = State.REFUSED;
-    refusal = Optional.of(why);
+    error = Optional.of(reason);
   }
 
   OperationReport report(String server, long bytesTotal) {
-    return Brief.operationReport(
+    return RecordFixtures.operationReport(
         start.operation(),
         start.work().kind(),
         start.volume(),
@@ -60,7 +60,7 @@ final class MemoryOperation {
         lastProgress,
         waiting,
         result,
-        refusal,
+        error,
         start.requester());
   }
 }

@@ -53,7 +53,7 @@ final class MemoryPoints {
     its(volume).add(point);
   }
 
-  WorkResult checked(Work.IntegrityWork work, String volume, long bytes) {
+  WorkResult integrityResult(Work.IntegrityWork work, String volume, long bytes) {
     return switch (work) {
       case HealRequest heal -> new WorkResult.Healed(heal.from(), 1, bytes, 1.5);
       case ScrubRequest _ -> new WorkResult.Scrubbed(bytes, 0, 0, List.of(), false);
@@ -79,7 +79,7 @@ final class MemoryPoints {
     comingTo(volume).add(point);
   }
 
-  void arrive(String volume) {
+  void deliverNext(String volume) {
     if (!comingTo(volume).isEmpty()) add(volume, comingTo(volume).remove());
   }
 
@@ -100,7 +100,10 @@ final class MemoryPoints {
     List<Point> asked = its(list.volume()).stream().filter(list::accepts).toList();
     if (list.around().isPresent()) {
       int next =
-          (int) asked.stream().filter(it -> !it.latestTime().isAfter(list.around().get())).count();
+          (int)
+              asked.stream()
+                  .filter(point -> !point.latestTime().isAfter(list.around().get()))
+                  .count();
       asked = asked.subList(Math.max(0, next - 1), asked.size());
     }
     if (list.newest() > 0) {
@@ -122,7 +125,8 @@ final class MemoryPoints {
 
   void keep(Command.KeepSnapshot keep) throws BackstayException {
     Point point = find(keep.volume(), keep.gid());
-    its(keep.volume()).replaceAll(it -> it.equals(point) ? marked(point, keep.kept()) : it);
+    its(keep.volume())
+        .replaceAll(existing -> existing.equals(point) ? marked(point, keep.kept()) : existing);
   }
 
   private static Point marked(Point point, boolean explicit) {
@@ -139,7 +143,7 @@ final class MemoryPoints {
   }
 
   /** The result of an in-place restore: the volume has the same data as the point. */
-  static WorkResult inPlace(RestoreInPlaceRequest restore, long bytes) {
+  static WorkResult inPlaceRestoreResult(RestoreInPlaceRequest restore, long bytes) {
     return new WorkResult.SourceRestored(
         restore.gid().orElse(1L), Optional.empty(), Optional.empty(), bytes, 1.5, Optional.empty());
   }

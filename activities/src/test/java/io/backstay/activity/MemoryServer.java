@@ -7,7 +7,7 @@ import io.backstay.model.PoolWork;
 import io.backstay.model.WaitReason;
 import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.*;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubInfo;
@@ -83,17 +83,18 @@ final class MemoryServer {
       case Command.ListOperations list ->
           new Reply.Operations(
               ledger.values().stream()
-                  .filter(one -> list.volume().map(one.start.volume()::equals).orElse(true))
                   .filter(
-                      one -> list.filter() != Command.ListOperations.Filter.RUNNING || one.isOpen())
-                  .map(one -> one.report(record.name(), total(one.start)))
+                      operation -> list.volume().map(operation.start.volume()::equals).orElse(true))
+                  .filter(operation ->
+                      list.filter() != Command.ListOperations.Filter.RUNNING || operation.isOpen())
+                  .map(operation -> operation.report(record.name(), total(operation.start)))
                   .toList());
       case Command.ExamineDevice examine ->
           new Reply.DeviceFound(examine(examine.path()), null, Optional.empty());
       case Command.FindDefaultPaths find ->
           new Reply.DefaultPaths(
               "/own/" + find.volume() + "/data", "/own/" + find.volume() + "/log");
-      case Command.ListPoints list -> tell(list);
+      case Command.ListPoints list -> listPoints(list);
       case Command.FindVolumeRecord find -> {
         requireVolume(find.volume());
         Bytes record = Bytes.of(Cbor.write(volumes.get(find.volume())));
@@ -127,13 +128,14 @@ final class MemoryServer {
               Instant.EPOCH,
               "test",
               Instant.EPOCH,
-              Optional.of(Brief.diskInfo(1L << 39, 1L << 40, Optional.empty())),
+              Optional.of(RecordFixtures.diskInfo(1L << 39, 1L << 40, Optional.empty())),
               Optional.empty(),
               List.of(),
               null,
               Optional.empty());
       case Command.ListVolumes list ->
-          new Reply.Volumes(info().stream().filter(one -> list.includes(one.volume())).toList());
+          new Reply.Volumes(
+              info().stream().filter(volume -> list.includes(volume.volume())).toList());
       case Command.TakeHold hold -> {
         points.find(hold.volume(), hold.gid());
         holds.put(
@@ -189,7 +191,8 @@ final class MemoryServer {
 
   /** Uses real files, because there is no other implementation. */
   private static Reply answer(DqliteCommand command) throws BackstayException {
-    if (command instanceof DqliteCommand.QuarantineDqlite aside) requireGrant(aside.grant());
+    if (command instanceof DqliteCommand.QuarantineDqlite quarantine)
+      requireGrant(quarantine.grant());
     try {
       return new DqliteCommandHandler(_ -> Optional.empty()).handle(command);
     } catch (IOException e) {
@@ -296,11 +299,11 @@ final class MemoryServer {
       throw new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no %s here".formatted(volume));
   }
 
-  private Reply tell(Command.ListPoints list) throws BackstayException {
+  private Reply listPoints(Command.ListPoints list) throws BackstayException {
     requireVolume(list.volume());
-    Reply.Points notified = points.page(list);
-    if (!stuck) points.arrive(list.volume());
-    return notified;
+    Reply.Points page = points.page(list);
+    if (!stuck) points.deliverNext(list.volume());
+    return page;
   }
 
   /** Advances an operation by one step, unless the test stops it, and returns its progress. */
@@ -379,10 +382,11 @@ final class MemoryServer {
       case Work.Restore restore ->
           operation.end(
               new WorkResult.Restored(restore.gid(), restore.path(), total, total, 0, 1.5));
-      case RestoreInPlaceRequest restore -> operation.end(MemoryPoints.inPlace(restore, total));
+      case RestoreInPlaceRequest restore ->
+          operation.end(MemoryPoints.inPlaceRestoreResult(restore, total));
       case Work.Verify verify -> operation.end(new WorkResult.Verified(verify.gid(), total, 1.5));
       case Work.IntegrityWork integrityWork ->
-          operation.end(points.checked(integrityWork, volume, total));
+          operation.end(points.integrityResult(integrityWork, volume, total));
       case PoolWork.ChangeDisk _ ->
           operation.end(new WorkResult.DiskChanged(true, "", 2, true, 0, 0));
       case PoolWork.CheckObjects _ -> operation.end(WorkResult.ObjectsChecked.EMPTY);

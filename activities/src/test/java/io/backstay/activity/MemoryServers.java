@@ -29,9 +29,9 @@ public final class MemoryServers implements ServerRpc {
    * A hook that a test runs on a call, either before the call reaches the server or after the
    * server has acted on it.
    */
-  public interface Interruption {
+  public interface CallHook {
     /** Throwing {@link UnreachableException} loses the call, or its reply. */
-    void at(int call, String server, Command command) throws UnreachableException;
+    void onCall(int call, String server, Command command) throws UnreachableException;
   }
 
   public static final String DEVICE = "/dev/vol";
@@ -55,8 +55,8 @@ public final class MemoryServers implements ServerRpc {
   private final Set<String> down = new TreeSet<>();
   private final List<String> journal = new ArrayList<>();
   private final Env env;
-  private Interruption before = (_, _, _) -> {};
-  private Interruption after = (_, _, _) -> {};
+  private CallHook before = (_, _, _) -> {};
+  private CallHook after = (_, _, _) -> {};
   private BiPredicate<String, Command> refused = (_, _) -> false;
   private ErrorInfo error;
   private int calls;
@@ -84,7 +84,7 @@ public final class MemoryServers implements ServerRpc {
   }
 
   /** Clusters whose recovery is over. */
-  public synchronized Set<String> withdrawn() {
+  public synchronized Set<String> withdrawnClusters() {
     return Set.copyOf(catalog.withdrawn);
   }
 
@@ -147,18 +147,18 @@ public final class MemoryServers implements ServerRpc {
   }
 
   /** The storage's facts about the log of a volume. */
-  public synchronized void log(String volume, Reply.LogInfo info) {
+  public synchronized void setLogInfo(String volume, Reply.LogInfo info) {
     server("s0").logs.put(volume, info);
   }
 
   /** The log overflowed and was discarded from this lsid on. A new backup starts a new session. */
-  public synchronized void giveUpLog(String volume, long lsid, Instant at) {
-    log(volume, logInfo(1, Optional.of(at), Optional.of(0L), Optional.of(lsid), null));
+  public synchronized void discardLog(String volume, long lsid, Instant at) {
+    setLogInfo(volume, logInfo(1, Optional.of(at), Optional.of(0L), Optional.of(lsid), null));
   }
 
   /** The log was discarded before the archive had it, so the missing data never arrives. */
   public synchronized void loseLog(String volume, Instant at) {
-    giveUpLog(volume, 0, at);
+    discardLog(volume, 0, at);
     server("a0").points.lose(volume);
   }
 
@@ -172,12 +172,13 @@ public final class MemoryServers implements ServerRpc {
   /** Other programs could write to the volume's disk until this time. */
   public synchronized void exposeDisk(String volume, Instant until) {
     var log = logInfo(1, Optional.empty(), Optional.of(0L), Optional.empty(), null);
-    log(volume, ReplyLogInfoBuilder.builder(log).exposedUntil(Optional.of(until)).build());
+    setLogInfo(volume, ReplyLogInfoBuilder.builder(log).exposedUntil(Optional.of(until)).build());
   }
 
   /** Starts a later session of the log at this gid. */
   public synchronized void beginSession(String volume, int session, long firstGid) {
-    log(volume, logInfo(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));
+    setLogInfo(
+        volume, logInfo(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));
   }
 
   /** The log up to that gid was sent and released. The archive has a chain, but no image. */
@@ -192,8 +193,8 @@ public final class MemoryServers implements ServerRpc {
             Optional.empty(),
             Optional.empty(),
             Optional.of(gid));
-    log(volume, logInfo(1, Optional.empty(), Optional.of(0L), Optional.empty(), shipping));
-    chain(volume, false);
+    setLogInfo(volume, logInfo(1, Optional.empty(), Optional.of(0L), Optional.empty(), shipping));
+    setChainInfo(volume, false);
   }
 
   /** Marks data that the volume's new points need as damaged at the archive. */
@@ -225,7 +226,7 @@ public final class MemoryServers implements ServerRpc {
   }
 
   /** The archive's facts about the diffs of a volume. */
-  public synchronized void chain(String volume, boolean imageComing) {
+  public synchronized void setChainInfo(String volume, boolean imageComing) {
     Reply.ChainInfo info =
         new Reply.ChainInfo(
             Optional.of(1),
@@ -241,7 +242,7 @@ public final class MemoryServers implements ServerRpc {
 
   private static Reply.LogInfo logInfo(
       int session,
-      Optional<Instant> givenUp,
+      Optional<Instant> discarded,
       Optional<Long> firstGid,
       Optional<Long> lsid,
       Reply.ShippingInfo shipping) {
@@ -254,8 +255,8 @@ public final class MemoryServers implements ServerRpc {
         0,
         Optional.empty(),
         session,
-        givenUp.isEmpty(),
-        givenUp,
+        discarded.isEmpty(),
+        discarded,
         0,
         Optional.empty(),
         Optional.ofNullable(shipping),
@@ -333,7 +334,7 @@ public final class MemoryServers implements ServerRpc {
     if (!down.contains(record.primary())) return server(record.primary());
     return server(
         record.archives().stream()
-            .filter(one -> !down.contains(one))
+            .filter(archive -> !down.contains(archive))
             .findFirst()
             .orElse(record.primary()));
   }
@@ -346,20 +347,20 @@ public final class MemoryServers implements ServerRpc {
     down.remove(server);
   }
 
-  /** Operations make no progress and do not finish until {@link #resume}. */
-  public synchronized void holdStill() {
+  /** Operations make no progress and do not finish until {@link #resumeOperations}. */
+  public synchronized void pauseOperations() {
     servers.values().forEach(server -> server.stuck = true);
   }
 
-  public synchronized void resume() {
+  public synchronized void resumeOperations() {
     servers.values().forEach(server -> server.stuck = false);
   }
 
   /** Fails all running operations with this refusal, which their servers record. */
-  public synchronized void refuseOperations(ErrorInfo why) {
+  public synchronized void refuseOperations(ErrorInfo reason) {
     for (MemoryServer server : servers.values())
       for (MemoryOperation operation : server.ledger.values())
-        if (operation.state == State.RUNNING) operation.refuse(why);
+        if (operation.state == State.RUNNING) operation.refuse(reason);
   }
 
   /** Parks every running operation, as if nobody had watched it for 30 minutes (rule K3). */
@@ -376,7 +377,7 @@ public final class MemoryServers implements ServerRpc {
     servers.values().forEach(server -> server.holds.clear());
   }
 
-  public synchronized void interrupt(Interruption before, Interruption after) {
+  public synchronized void setCallHooks(CallHook before, CallHook after) {
     this.before = before;
     this.after = after;
   }
@@ -388,15 +389,15 @@ public final class MemoryServers implements ServerRpc {
   }
 
   /** Removes all call hooks. */
-  public synchronized void undisturbed() {
+  public synchronized void clearCallHooks() {
     before = (_, _, _) -> {};
     after = (_, _, _) -> {};
     refused = (_, _) -> false;
   }
 
   /** Adds a reservation held by another run. */
-  public synchronized void reserved(Reservation reservation) {
-    catalog.hold(reservation);
+  public synchronized void addReservation(Reservation reservation) {
+    catalog.addReservation(reservation);
   }
 
   /** One entry for each call that reached its server, such as "s0 StartOperation". */
@@ -409,7 +410,7 @@ public final class MemoryServers implements ServerRpc {
   }
 
   public synchronized List<Reservation> reservations() {
-    return catalog.held();
+    return catalog.reservations();
   }
 
   /** The runs that the catalog lists as open, oldest first. */
@@ -418,10 +419,10 @@ public final class MemoryServers implements ServerRpc {
   }
 
   public synchronized boolean isProtected(String volume) {
-    return catalog.knows(volume);
+    return catalog.hasVolume(volume);
   }
 
-  public synchronized boolean isAt(String server, String volume) {
+  public synchronized boolean hasVolume(String server, String volume) {
     return server(server).volumes.containsKey(volume);
   }
 
@@ -443,7 +444,7 @@ public final class MemoryServers implements ServerRpc {
   /**
    * Gives the catalog's record to the servers that it names, as happens some time after a change.
    */
-  public synchronized void spreadRecord(String volume) {
+  public synchronized void propagateRecord(String volume) {
     VolumeRecord record = catalog.record(volume);
     server(record.storage()).volumes.put(volume, record);
     for (String archive : record.allArchives()) server(archive).volumes.replace(volume, record);
@@ -451,7 +452,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** Lets the archive a0 receive the volume's next restore point, if one is on its way. */
   public synchronized void deliver(String volume) {
-    server("a0").points.arrive(volume);
+    server("a0").points.deliverNext(volume);
   }
 
   public synchronized List<Point> points(String volume) {
@@ -467,7 +468,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** Whether no operation is running or parked, and nothing is reserved or held. */
   public synchronized boolean isSteady() {
-    return catalog.held().isEmpty()
+    return catalog.reservations().isEmpty()
         && server("a0").holds.isEmpty()
         && servers.values().stream()
             .flatMap(server -> server.ledger.values().stream())
@@ -487,16 +488,16 @@ public final class MemoryServers implements ServerRpc {
     String server = resolved(name);
     int call = numbered();
     // Outside the lock, because a test's hook may be slow.
-    before().at(call, server, command);
+    before().onCall(call, server, command);
     try {
       return answered(server, command);
     } finally {
-      after().at(call, server, command); // also if the server is down
+      after().onCall(call, server, command); // also if the server is down
     }
   }
 
   /** This group without the hooks and the numbering, for calls that are not part of a run. */
-  public ServerRpc unobserved() {
+  public ServerRpc withoutHooks() {
     return new ServerRpc() {
       @Override
       public Reply call(String name, Command command) throws UnreachableException {
@@ -519,11 +520,11 @@ public final class MemoryServers implements ServerRpc {
     return ++calls;
   }
 
-  private synchronized Interruption before() {
+  private synchronized CallHook before() {
     return before;
   }
 
-  private synchronized Interruption after() {
+  private synchronized CallHook after() {
     return after;
   }
 
@@ -534,7 +535,7 @@ public final class MemoryServers implements ServerRpc {
     journal.add(server + " " + command.getClass().getSimpleName());
     if (refused.test(server, command)) return new Reply.Refused(error);
     try {
-      return server.equals("c0") ? catalog.answer(command) : servers.get(server).answer(command);
+      return server.equals("c0") ? catalog.handle(command) : servers.get(server).answer(command);
     } catch (BackstayException e) {
       return new Reply.Refused(e.error());
     }

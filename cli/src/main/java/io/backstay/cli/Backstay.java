@@ -172,7 +172,7 @@ public final class Backstay implements Callable<Integer> {
       System.out.println(Version.fullVersion());
       System.exit(checkOutputWritten(shell, 0, args));
     }
-    String word = firstWord(args);
+    String word = firstPositional(args);
     // This command is started by the group or by systemd, not by a person.
     boolean isServer =
         word.equals("server") && hasAnyOption(args, "run", "supervise", "admit", "upkeep");
@@ -315,7 +315,7 @@ public final class Backstay implements Callable<Integer> {
    * tree takes longer than running a short command.
    */
   static CommandLine commands(Shell shell, String[] args) {
-    String word = firstWord(args);
+    String word = firstPositional(args);
     return COMMAND_NAMES.contains(word)
         ? new CommandLine(new Backstay(shell)).addSubcommand(word, command(word, shell))
         : commands(shell);
@@ -325,7 +325,7 @@ public final class Backstay implements Callable<Integer> {
     return !Collections.disjoint(List.of(args), List.of(options));
   }
 
-  private static String firstWord(String[] args) {
+  private static String firstPositional(String[] args) {
     return CommandInvocation.positionalArguments(List.of(args)).stream().findFirst().orElse("");
   }
 

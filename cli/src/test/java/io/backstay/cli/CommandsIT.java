@@ -11,7 +11,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.Env;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.restore.RestoreWorkflow;
@@ -73,9 +73,9 @@ class CommandsIT {
     JsonNode added =
         group
             .backstay("volume", "add", "vol0", "--kind", "plain", "--device", source.toString())
-            .fitting("volume-add");
+            .successJson("volume-add");
     assertThat(added.path("sizeBytes").asLong()).isEqualTo(SIZE_BYTES);
-    JsonNode listed = group.backstay("volume", "list").fitting("volume-list");
+    JsonNode listed = group.backstay("volume", "list").successJson("volume-list");
     assertThat(listed.path(0).path("name").asText()).isEqualTo("vol0");
     assertThat(listed.path(0).path("newestRestorable").isNull()).isTrue();
   }
@@ -84,9 +84,9 @@ class CommandsIT {
   @Test
   @Order(2)
   void aServerKeepsItsLabels() {
-    group.backstay("server", "set", "a0", "--location", "rack=r1").fitting("server-set");
+    group.backstay("server", "set", "a0", "--location", "rack=r1").successJson("server-set");
     group.up();
-    JsonNode servers = group.backstay("server", "list").fitting("server-list");
+    JsonNode servers = group.backstay("server", "list").successJson("server-list");
     assertThat(servers)
         .filteredOn(server -> server.path("name").asText().equals("a0"))
         .singleElement()
@@ -94,14 +94,15 @@ class CommandsIT {
           assertThat(a0.path("labels").path("rack").asText()).isEqualTo("r1");
           assertThat(a0.path("volumes").path(0).asText()).isEqualTo("vol0");
         });
-    LiveGroup.Ran refused =
+    LiveGroup.CommandResult refused =
         group.backstay(
             ("volume add vol1 --copies 2 --spread rack --kind plain --device " + source)
                 .split(" "));
     assertThat(refused.exitCode()).isEqualTo(4);
     assertThat(refused.error().path("code").asText()).isEqualTo("too-few-archives");
 
-    JsonNode log = group.backstay("group", "log", "--last", "3").fitting("group-log"); // rule N7
+    JsonNode log =
+        group.backstay("group", "log", "--last", "3").successJson("group-log"); // rule N7
     assertThat(log.findValuesAsText("exit")).containsExactly("0", "0", "4");
     assertThat(log.path(0).path("command").asText()).contains("server set a0 --location rack=r1");
     assertThat(log.path(0).path("user").asText()).isNotEmpty();
@@ -113,13 +114,13 @@ class CommandsIT {
     Path alice = directory.resolve("alice");
     group
         .backstay("group", "operator", "add", "alice", "--to", alice.toString())
-        .fitting("group-operator-add");
+        .successJson("group-operator-add");
     LiveGroup hers = new LiveGroup(alice);
-    assertThat(hers.backstay("volume", "list").fitting("volume-list")).hasSize(1);
+    assertThat(hers.backstay("volume", "list").successJson("volume-list")).hasSize(1);
     assertThat(hers.backstay("up").exitCode()).as("nothing to start").isEqualTo(4);
-    assertThat(group.backstay("group", "operator", "list").fitting("group-operator-list"))
+    assertThat(group.backstay("group", "operator", "list").successJson("group-operator-list"))
         .hasSize(2);
-    group.backstay("group", "operator", "remove", "alice").fitting("group-operator-remove");
+    group.backstay("group", "operator", "remove", "alice").successJson("group-operator-remove");
     assertThat(hers.backstay("server", "restart", "a0", "--yes").exitCode()).isNotZero();
   }
 
@@ -129,14 +130,14 @@ class CommandsIT {
     assertThat(group.backstay("point", "list", "nothing").exitCode()).isEqualTo(6);
     assertThat(group.backstay("volume", "show", "nothing").exitCode()).isEqualTo(6);
     assertThat(group.backstay("run", "show", "full-backup/nothing").exitCode()).isEqualTo(6);
-    LiveGroup.Ran backup = group.backstay("backup", "full", "nothing");
+    LiveGroup.CommandResult backup = group.backstay("backup", "full", "nothing");
     assertThat(backup.exitCode()).isEqualTo(6);
     assertThat(backup.error().path("code").asText()).isEqualTo("unknown-volume");
-    assertThat(Schema.of("error").misfits(error(backup))).isEmpty();
+    assertThat(SchemaValidator.of("error").violations(error(backup))).isEmpty();
   }
 
-  private static JsonNode error(LiveGroup.Ran ran) {
-    return Cbor.jsonMapper().createObjectNode().set("error", ran.error());
+  private static JsonNode error(LiveGroup.CommandResult commandResult) {
+    return Cbor.jsonMapper().createObjectNode().set("error", commandResult.error());
   }
 
   @Test
@@ -145,22 +146,23 @@ class CommandsIT {
     JsonNode detached =
         group
             .backstay("backup", "full", "vol0", "--rate-limit", "2MiB/s", "--detach")
-            .fitting("detached");
+            .successJson("detached");
     assertThat(detached.path("workflowId").asText()).isEqualTo("full-backup/vol0");
     Await.until("something is durable", () -> durableBytes() > 0);
 
     JsonNode attached =
         group
             .backstay("backup", "full", "vol0", "--rate-limit", "2MiB/s", "--detach")
-            .fitting("detached");
+            .successJson("detached");
     assertThat(attached.path("how").asText()).as("rule K2").isEqualTo("ATTACHED");
-    LiveGroup.Ran other = group.backstay("backup", "full", "vol0", "--detach");
+    LiveGroup.CommandResult other = group.backstay("backup", "full", "vol0", "--detach");
     assertThat(other.exitCode()).as("rule K2").isEqualTo(7);
     assertThat(other.error().path("code").asText()).isEqualTo("already-running");
 
-    JsonNode open = group.backstay("run", "list", "--open").fitting("run-list");
+    JsonNode open = group.backstay("run", "list", "--open").successJson("run-list");
     assertThat(open).hasSize(1);
-    JsonNode cancelled = group.backstay("run", "cancel", "full-backup/vol0").fitting("run-cancel");
+    JsonNode cancelled =
+        group.backstay("run", "cancel", "full-backup/vol0").successJson("run-cancel");
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
     assertThat(group.backstay("run", "wait", "full-backup/vol0").exitCode()).isEqualTo(5);
   }
@@ -168,7 +170,7 @@ class CommandsIT {
   private long durableBytes() {
     return group
         .backstay("run", "show", "full-backup/vol0")
-        .fitting("run-show")
+        .successJson("run-show")
         .path("progress")
         .path("bytesDone")
         .asLong();
@@ -182,18 +184,18 @@ class CommandsIT {
     command.addAll(ProcessLauncher.fromCurrentProcess().backstay());
     command.addAll(List.of("backup", "full", "vol0", "--rate-limit", "2MiB/s"));
     command.addAll(List.of("--dir", group.directory().toString()));
-    Path said = directory.resolve("detached.err");
+    Path stderrFile = directory.resolve("detached.err");
     Process backup =
         new ProcessBuilder(command)
             .redirectOutput(directory.resolve("detached.out").toFile())
-            .redirectError(said.toFile())
+            .redirectError(stderrFile.toFile())
             .start();
-    Await.until("it follows the run", () -> read(said).contains("started"));
+    Await.until("it follows the run", () -> read(stderrFile).contains("started"));
     new ProcessBuilder("kill", "-INT", Long.toString(backup.pid())).start().waitFor();
     assertThat(backup.waitFor()).isEqualTo(130);
-    assertThat(read(said)).contains("backstay run wait full-backup/vol0");
-    assertThat(group.backstay("run", "list", "--open").fitting("run-list")).hasSize(1);
-    group.backstay("run", "cancel", "full-backup/vol0").fitting("run-cancel");
+    assertThat(read(stderrFile)).contains("backstay run wait full-backup/vol0");
+    assertThat(group.backstay("run", "list", "--open").successJson("run-list")).hasSize(1);
+    group.backstay("run", "cancel", "full-backup/vol0").successJson("run-cancel");
   }
 
   private static String read(Path file) {
@@ -207,16 +209,16 @@ class CommandsIT {
   @Test
   @Order(5)
   void aBackupCreatesAPoint() {
-    JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
-    JsonNode points = group.backstay("point", "list", "vol0").fitting("point-list");
+    JsonNode backup = group.backstay("backup", "full", "vol0").successJson("backup-full");
+    JsonNode points = group.backstay("point", "list", "vol0").successJson("point-list");
     assertThat(points).hasSize(1);
     assertThat(points.path(0).path("gid")).isEqualTo(backup.path("gid"));
     JsonNode status = group.status().path("volumes").path(0);
     assertThat(status.path("newestRestorable").path("gid")).isEqualTo(backup.path("gid"));
-    assertThat(group.backstay("point", "list", "vol0", "--snapshots").fitting("point-list"))
+    assertThat(group.backstay("point", "list", "vol0", "--snapshots").successJson("point-list"))
         .hasSize(1);
-    group.backstay("volume", "show", "vol0").fitting("volume-show");
-    JsonNode shown = group.backstay("run", "show", "full-backup/vol0").fitting("run-show");
+    group.backstay("volume", "show", "vol0").successJson("volume-show");
+    JsonNode shown = group.backstay("run", "show", "full-backup/vol0").successJson("run-show");
     assertThat(shown.path("result").path("gid")).isEqualTo(backup.path("gid"));
     JsonNode cancelled = shown.path("earlier").path(0);
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
@@ -224,7 +226,7 @@ class CommandsIT {
     assertThat(
             group
                 .backstay("run", "show", "full-backup/vol0", "--run", run)
-                .fitting("run-show")
+                .successJson("run-show")
                 .path("runId")
                 .asText())
         .isEqualTo(run);
@@ -236,36 +238,36 @@ class CommandsIT {
     assertThat(whatARestoreWouldDo().path("target").asText()).isEqualTo("ABSENT");
     assertThat(target).doesNotExist();
     JsonNode restored =
-        group.backstay("restore", "vol0", "--to", target.toString()).fitting("restore");
+        group.backstay("restore", "vol0", "--to", target.toString()).successJson("restore");
     assertThat(restored.path("path").asText()).isEqualTo(target.toString());
     assertThat(Files.mismatch(source, target)).isEqualTo(-1);
 
     assertThat(whatARestoreWouldDo().path("needsOverwrite").asBoolean()).isTrue();
-    LiveGroup.Ran again =
+    LiveGroup.CommandResult again =
         group.backstay("restore", "vol0", "--rate-limit", "1GiB/s", "--to", target.toString());
     assertThat(again.exitCode()).as("rule K6").isEqualTo(4);
     assertThat(again.error().path("code").asText()).isEqualTo("not-empty");
-    LiveGroup.Ran asked =
+    LiveGroup.CommandResult asked =
         group.backstay("restore", "vol0", "--overwrite", "--to", target.toString());
     assertThat(asked.exitCode()).as("rule K5: nobody confirmed").isEqualTo(12);
 
     Files.write(target, new byte[SIZE_BYTES]);
     group
         .backstay("restore", "vol0", "--overwrite", "--yes", "--to", target.toString())
-        .fitting("restore");
+        .successJson("restore");
     assertThat(Files.mismatch(source, target)).isEqualTo(-1);
   }
 
   private JsonNode whatARestoreWouldDo() {
     return group
         .backstay("restore", "vol0", "--dry-run", "--to", target.toString())
-        .fitting("restore-dry-run");
+        .successJson("restore-dry-run");
   }
 
   @Test
   @Order(7)
   void aPointIsVerified() {
-    JsonNode verified = group.backstay("verify", "vol0").fitting("verify");
+    JsonNode verified = group.backstay("verify", "vol0").successJson("verify");
     assertThat(verified.path("bytesCompared").asLong()).isEqualTo(SIZE_BYTES);
   }
 
@@ -274,45 +276,46 @@ class CommandsIT {
   @Order(7)
   void aRestoreIsRehearsedAndReported() {
     JsonNode drill =
-        group.backstay("drill", "restore", "--volume", "vol0").fitting("drill-restore");
+        group.backstay("drill", "restore", "--volume", "vol0").successJson("drill-restore");
     assertThat(drill.path("bytesCompared").asLong()).isEqualTo(SIZE_BYTES);
-    JsonNode report = group.backstay("drill", "report").fitting("drill");
+    JsonNode report = group.backstay("drill", "report").successJson("drill");
     assertThat(report)
         .singleElement()
-        .satisfies(one -> {
-          assertThat(one.path("volume").asText()).isEqualTo("vol0");
-          assertThat(one.path("recoverySeconds").asDouble()).isPositive();
+        .satisfies(reported -> {
+          assertThat(reported.path("volume").asText()).isEqualTo("vol0");
+          assertThat(reported.path("recoverySeconds").asDouble()).isPositive();
         });
   }
 
   @Test
   @Order(8)
   void anOlderPointCanBeDeletedButNotTheNewest() {
-    JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
+    JsonNode backup = group.backstay("backup", "full", "vol0").successJson("backup-full");
     long newest = backup.path("gid").asLong();
     JsonNode removal =
         group
             .backstay("apply", "vol0", "--dry-run", "--gid", Long.toString(newest))
-            .fitting("removal");
+            .successJson("removal");
     assertThat(removal.path("removed").asLong()).isEqualTo(1);
     assertThat(removal.at("/rows/1/first/gid").asLong()).isEqualTo(newest);
     long older = newest - 1;
-    LiveGroup.Ran refused =
+    LiveGroup.CommandResult refused =
         group.backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(newest));
     assertThat(refused.exitCode()).as("rule L10").isEqualTo(4);
     group
         .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
-        .fitting("point-delete");
+        .successJson("point-delete");
     group
         .backstay("point", "undelete", "vol0", "--gid", Long.toString(older))
-        .fitting("point-undelete");
+        .successJson("point-undelete");
     assertThat(points("vol0")).as("rule U13").isEqualTo(2);
     group
         .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
-        .fitting("point-delete");
-    JsonNode points = group.backstay("point", "list", "vol0").fitting("point-list");
+        .successJson("point-delete");
+    JsonNode points = group.backstay("point", "list", "vol0").successJson("point-list");
     assertThat(points).hasSize(1);
-    JsonNode last = group.backstay("point", "list", "vol0", "--last", "1").fitting("point-list");
+    JsonNode last =
+        group.backstay("point", "list", "vol0", "--last", "1").successJson("point-list");
     assertThat(last).isEqualTo(points);
     assertThat(
             group
@@ -326,7 +329,7 @@ class CommandsIT {
   @Order(9)
   void commandsThatNeedALogAreRefusedForAPlainVolume() {
     for (String line : List.of("snapshot take vol0", "snapshot enable vol0 --gid 1", "kick vol0")) {
-      LiveGroup.Ran refused = group.backstay(line.split(" "));
+      LiveGroup.CommandResult refused = group.backstay(line.split(" "));
       assertThat(refused.exitCode()).as(line).isEqualTo(4);
       assertThat(refused.error().path("code").asText()).as(line).isEqualTo("needs-log");
     }
@@ -337,29 +340,29 @@ class CommandsIT {
   @Order(9)
   void aPolicyCoversVolumesThatAreAddedLater() throws Exception {
     String add = "policy add disks --volumes disk* --every 1h --keep 14d,12m";
-    group.backstay(add.split(" ")).fitting("schedule-change");
+    group.backstay(add.split(" ")).successJson("schedule-change");
     assertThat(group.backstay(add.split(" ")).exitCode()).as("it exists").isEqualTo(4);
     // Pause them, or they would start runs if the test ran on the hour.
     for (String schedule : List.of("disks", "disks-keep"))
-      group.backstay("schedule", "pause", schedule).fitting("schedule-change");
+      group.backstay("schedule", "pause", schedule).successJson("schedule-change");
     Path disk = directory.resolve("disk1.img");
     Files.write(disk, new byte[1 << 20]);
     group
         .backstay("volume", "add", "disk1", "--kind", "plain", "--device", disk.toString())
-        .fitting("volume-add");
-    JsonNode policy = group.backstay("policy", "list").fitting("policy-list").path(0);
+        .successJson("volume-add");
+    JsonNode policy = group.backstay("policy", "list").successJson("policy-list").path(0);
     assertThat(policy.path("covers").path(0).asText()).isEqualTo("disk1");
     assertThat(policy.path("keep").asText()).isEqualTo("14 days, 12 months");
 
-    group.backstay("schedule", "trigger", "disks").fitting("schedule-change");
+    group.backstay("schedule", "trigger", "disks").successJson("schedule-change");
     Await.until("its first backup is a full one", () -> points("disk1") == 1);
     JsonNode planned =
-        group.backstay("retention", "apply", "disk1", "--dry-run").fitting("removal");
+        group.backstay("retention", "apply", "disk1", "--dry-run").successJson("removal");
     assertThat(planned.path("kept").asLong()).isEqualTo(1);
-    group.backstay("retention", "apply", "disk1").fitting("retention-apply");
+    group.backstay("retention", "apply", "disk1").successJson("retention-apply");
 
-    group.backstay("policy", "remove", "disks").fitting("schedule-change");
-    assertThat(group.backstay("policy", "list").fitting("policy-list")).isEmpty();
+    group.backstay("policy", "remove", "disks").successJson("schedule-change");
+    assertThat(group.backstay("policy", "list").successJson("policy-list")).isEmpty();
     assertThat(group.backstay("policy", "remove", "disks").exitCode()).isEqualTo(6);
     assertThat(group.backstay("retention", "apply", "disk1").exitCode())
         .as("no policy any more")
@@ -370,20 +373,24 @@ class CommandsIT {
       JsonNode set =
           group
               .backstay("retention", "set", "disk1", "--keep-daily", days)
-              .fitting("retention-set");
+              .successJson("retention-set");
       assertThat(set.at("/retention/schedule").asText()).isEqualTo("retain-a0");
       assertThat(set.at("/retention/formerUntil").isTextual()).isTrue();
       assertThat(set.at("/preview/kept").asLong()).isEqualTo(1);
       assertThat(set.path("firstRun").isTextual()).isTrue();
     }
     assertThat(
-            group.backstay("schedule", "list").fitting("schedule-list").at("/0/next").isTextual())
+            group
+                .backstay("schedule", "list")
+                .successJson("schedule-list")
+                .at("/0/next")
+                .isTextual())
         .as("Temporal has accepted the schedule")
         .isTrue();
-    group.backstay("schedule", "remove", "retain-a0").fitting("schedule-change");
-    assertThat(group.backstay("schedule", "list").fitting("schedule-list")).isEmpty();
-    group.backstay("retention", "set", "disk1", "--keep-all").fitting("retention-set");
-    group.backstay("volume", "delete", "disk1", "--yes").fitting("volume-delete");
+    group.backstay("schedule", "remove", "retain-a0").successJson("schedule-change");
+    assertThat(group.backstay("schedule", "list").successJson("schedule-list")).isEmpty();
+    group.backstay("retention", "set", "disk1", "--keep-all").successJson("retention-set");
+    group.backstay("volume", "delete", "disk1", "--yes").successJson("volume-delete");
   }
 
   /** Rule G9. */
@@ -398,11 +405,11 @@ class CommandsIT {
     var answer = group.backstay(add.split(" "));
 
     assertThat(answer.exitCode()).isEqualTo(3);
-    JsonNode result = answer.shapedAs("volume-add-several");
+    JsonNode result = answer.validatedJson("volume-add-several");
     assertThat(result.at("/existing/0").asText()).isEqualTo("vol0");
     assertThat(result.at("/added/0/volume").asText()).isEqualTo("many1");
     assertThat(result.at("/failed/0/error/code").asText()).isEqualTo("not-found");
-    group.backstay("volume", "delete", "many1", "--yes").fitting("volume-delete");
+    group.backstay("volume", "delete", "many1", "--yes").successJson("volume-delete");
   }
 
   /** Rule V7: a later volume with the same name does not inherit the hooks. */
@@ -411,7 +418,7 @@ class CommandsIT {
   void backupHooksAreRemovedWithTheirVolume() throws Exception {
     Path disk = Files.write(directory.resolve("db.img"), new byte[1 << 20]);
     String[] add = ("volume add db --kind plain --device " + disk).split(" ");
-    group.backstay(add).fitting("volume-add");
+    group.backstay(add).successJson("volume-add");
     JsonNode set = group.backstay("volume", "set", "db", "--before-cut", "true").json();
     assertThat(set.path("beforeCut").asText()).isEqualTo("true");
     JsonNode both = group.runChecked("volume", "set", "db", "--after-cut", "sync");
@@ -422,11 +429,11 @@ class CommandsIT {
         .toIterable()
         .containsOnly("volume", "device");
     group.runChecked("volume", "set", "db", "--before-cut", "true");
-    group.backstay("volume", "delete", "db", "--yes").fitting("volume-delete");
-    group.backstay(add).fitting("volume-add");
-    JsonNode later = group.backstay("volume", "show", "db", "--hooks").fitting("volume-hooks");
+    group.backstay("volume", "delete", "db", "--yes").successJson("volume-delete");
+    group.backstay(add).successJson("volume-add");
+    JsonNode later = group.backstay("volume", "show", "db", "--hooks").successJson("volume-hooks");
     assertThat(later.has("beforeCut")).isFalse();
-    group.backstay("volume", "delete", "db", "--yes").fitting("volume-delete");
+    group.backstay("volume", "delete", "db", "--yes").successJson("volume-delete");
   }
 
   /** Rule U2: a compromised worker cannot make servers use other files. */
@@ -438,9 +445,9 @@ class CommandsIT {
     startInTemporal(
         new AddVolumeWorkflow.Input("strange", VolumeKind.PLAIN, file.toString(), null, null));
     Await.until("it waits", () -> show("add-volume/strange").contains("run approve add"));
-    group.backstay("run", "approve", "add-volume/strange").fitting("run-approve");
-    group.backstay("run", "wait", "add-volume/strange").fitting("volume-add");
-    group.backstay("volume", "delete", "strange", "--yes").fitting("volume-delete");
+    group.backstay("run", "approve", "add-volume/strange").successJson("run-approve");
+    group.backstay("run", "wait", "add-volume/strange").successJson("volume-add");
+    group.backstay("volume", "delete", "strange", "--yes").successJson("volume-delete");
 
     Path elsewhere = directory.resolve("elsewhere.img");
     RunInput<?> restore =
@@ -450,14 +457,14 @@ class CommandsIT {
     String id = restore.workflowId();
     Await.until("it waits", () -> show(id).contains("backstay run approve " + id));
     assertThat(elsewhere).doesNotExist();
-    group.backstay("run", "approve", id).fitting("run-approve");
-    group.backstay("run", "wait", id).fitting("restore");
+    group.backstay("run", "approve", id).successJson("run-approve");
+    group.backstay("run", "wait", id).successJson("restore");
     assertThat(elsewhere).hasSize(SIZE_BYTES);
     Files.delete(elsewhere);
   }
 
   private String show(String run) {
-    return group.backstay("run", "show", run).fitting("run-show").toString();
+    return group.backstay("run", "show", run).successJson("run-show").toString();
   }
 
   /** Starts a run as the web UI does, without an approval. */
@@ -474,7 +481,7 @@ class CommandsIT {
   @Test
   @Order(9)
   void runsAreListed() {
-    JsonNode runs = group.backstay("run", "list", "--volume", "vol0").fitting("run-list");
+    JsonNode runs = group.backstay("run", "list", "--volume", "vol0").successJson("run-list");
     assertThat(runs.size()).isGreaterThan(5);
     assertThat(runs.path(0).path("source").asText()).isEqualTo("temporal");
   }
@@ -484,9 +491,9 @@ class CommandsIT {
   void serversReportTheirOperationsWithoutTemporal() throws Exception {
     group.kill("supervisor");
     group.kill("temporal");
-    LiveGroup.Ran list = group.backstay("run", "list", "--volume", "vol0");
+    LiveGroup.CommandResult list = group.backstay("run", "list", "--volume", "vol0");
     assertThat(list.exitCode()).as("that is not all").isEqualTo(3);
-    JsonNode runs = list.shapedAs("run-list");
+    JsonNode runs = list.validatedJson("run-list");
     assertThat(runs).as("rule F4").isNotEmpty();
     assertThat(runs).allSatisfy(run -> assertThat(run.path("source").asText()).isEqualTo("ledger"));
     assertThat(group.backstay("backup", "full", "vol0").exitCode()).isEqualTo(8);
@@ -506,9 +513,9 @@ class CommandsIT {
         () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));
     assertThat(points("vol0")).isPositive();
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exitCode()).isEqualTo(12);
-    group.backstay("run", "approve", "clear-volume/vol0", "--yes").fitting("run-approve");
-    group.backstay("run", "wait", "clear-volume/vol0").fitting("volume-delete");
-    assertThat(group.backstay("volume", "list").fitting("volume-list")).isEmpty();
+    group.backstay("run", "approve", "clear-volume/vol0", "--yes").successJson("run-approve");
+    group.backstay("run", "wait", "clear-volume/vol0").successJson("volume-delete");
+    assertThat(group.backstay("volume", "list").successJson("volume-list")).isEmpty();
     assertThat(source).exists();
   }
 
@@ -517,21 +524,21 @@ class CommandsIT {
   @Order(12)
   void aVolumeClearedByMistakeCanBeRecovered() throws Exception {
     JsonNode kept =
-        group.backstay("volume", "list", "--deleted").fitting("volume-list-deleted").path(0);
+        group.backstay("volume", "list", "--deleted").successJson("volume-list-deleted").path(0);
     assertThat(kept.path("volume").asText()).isEqualTo("vol0");
     assertThat(group.status().path("deleted").path(0)).isEqualTo(kept);
     String copy = kept.path("copy").asText();
     Path elsewhere = directory.resolve("elsewhere.img");
-    group.backstay("restore", copy, "--to", elsewhere.toString()).fitting("restore");
+    group.backstay("restore", copy, "--to", elsewhere.toString()).successJson("restore");
     assertThat(Files.mismatch(source, elsewhere)).isEqualTo(-1);
     assertThat(group.backstay("volume", "delete", copy, "--yes").exitCode())
         .as("not for good on the same day")
         .isEqualTo(7);
 
-    JsonNode back = group.backstay("volume", "undelete", "vol0").fitting("volume-undelete");
+    JsonNode back = group.backstay("volume", "undelete", "vol0").successJson("volume-undelete");
     assertThat(back.has("error")).as("%s", back).isFalse();
     assertThat(points("vol0")).isPositive();
-    group.backstay("backup", "hash", "vol0").fitting("backup-hash");
+    group.backstay("backup", "hash", "vol0").successJson("backup-hash");
     assertThat(group.backstay("volume", "undelete", "vol0").exitCode())
         .as("nothing is left")
         .isEqualTo(6);
@@ -549,7 +556,8 @@ class CommandsIT {
         .isEqualTo("full-backup/auto0");
     assertThat(group.runChecked("backup", "auto0").path("workflowId").asText())
         .isEqualTo("hash-backup/auto0");
-    assertThat(group.backstay("backup", "auto*").fitting("backup-several").path("done")).hasSize(2);
+    assertThat(group.backstay("backup", "auto*").successJson("backup-several").path("done"))
+        .hasSize(2);
 
     for (String volume : List.of("auto0", "auto1"))
       assertThat(group.runChecked("run", "list", "--volume", volume).findValuesAsText("type"))

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.PackBuilder;
@@ -18,10 +18,11 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Inspects files that walb-tools made, undamaged and damaged. */
-class InspectTest extends OfflineCommands {
+class InspectTest extends OfflineCli {
   @Test
   void anIntactWlogIsShownInWalbTerms() throws IOException {
-    JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", walb("hand.wlog").toString());
+    JsonNode shown =
+        json(0, "tool-inspect-wlog", "tool", "inspect", walbSample("hand.wlog").toString());
     JsonNode wlog = shown.path("wlogs").path(0);
     assertThat(wlog.path("uuid").asText()).isEqualTo("000102030405060708090a0b0c0d0e0f");
     assertThat(wlog.path("log_checksum_salt").asText()).isEqualTo("12345678");
@@ -34,7 +35,7 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void recordsAreShownOnRequest() throws IOException {
-    String file = walb("s512.wlog").toString();
+    String file = walbSample("s512.wlog").toString();
     JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", "--records", file);
     assertThat(shown.path("packs")).hasSize(7);
     assertThat(shown.path("packs").path(0).path("logpack_lsid").asLong()).isEqualTo(1000);
@@ -47,20 +48,22 @@ class InspectTest extends OfflineCommands {
     assertThat(execute("tool", "inspect", "--records", file, "-o", "jsonl")).isZero();
     List<String> lines = out().lines().toList();
     assertThat(lines).hasSize(8);
-    assertThat(Schema.of("tool-inspect-wlog").misfits(Cbor.jsonMapper().readTree(lines.getLast())))
+    assertThat(
+            SchemaValidator.of("tool-inspect-wlog")
+                .violations(Cbor.jsonMapper().readTree(lines.getLast())))
         .isEmpty();
   }
 
   @Test
   void severalWlogsCanBeReadFromStdin() throws IOException {
-    stdin = Files.readAllBytes(walb("r4096.wlog"));
+    stdin = Files.readAllBytes(walbSample("r4096.wlog"));
     JsonNode shown = json(0, "tool-inspect-wlog", "tool", "inspect", "-");
     assertThat(shown.path("findings")).isEmpty();
   }
 
   @Test
   void damageIsReportedWithItsPositionAndExitsWith10() throws IOException {
-    byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
+    byte[] bytes = Files.readAllBytes(walbSample("s512.wlog"));
     bytes[4096 + 512]++;
     Path damaged = Files.write(directory.resolve("damaged.wlog"), bytes);
     JsonNode shown = json(10, "tool-inspect-wlog", "tool", "inspect", damaged.toString());
@@ -76,7 +79,7 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void aTruncatedWlogIsAFinding() throws IOException {
-    byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
+    byte[] bytes = Files.readAllBytes(walbSample("s512.wlog"));
     Path cut = Files.write(directory.resolve("cut.wlog"), Arrays.copyOf(bytes, 7000));
     JsonNode shown = json(10, "tool-inspect-wlog", "tool", "inspect", cut.toString());
     assertThat(shown.path("wlogs").path(0).path("endedBy").isNull()).isTrue();
@@ -84,10 +87,12 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void anInvalidFileExitsWith1AndAMissingFileWith6() throws IOException {
-    String image = walb("ldev512.img").toString();
+    String image = walbSample("ldev512.img").toString();
     assertThat(execute("tool", "inspect", "--format", "wlog", image)).isEqualTo(1);
     assertThat(err()).contains("the file is not in the expected format", "not a wlog: ");
-    assertThat(execute("tool", "inspect", "--format", "log-device", walb("s512.wlog").toString()))
+    assertThat(
+            execute(
+                "tool", "inspect", "--format", "log-device", walbSample("s512.wlog").toString()))
         .isEqualTo(1);
     assertThat(err()).contains("not a log device: ");
     Path small = Files.write(directory.resolve("small"), new byte[100]);
@@ -100,7 +105,7 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void aWalbLogDeviceIsShown() throws IOException {
-    String image = walb("ldev512.img").toString();
+    String image = walbSample("ldev512.img").toString();
     JsonNode shown = json(0, "tool-inspect-log-device", "tool", "inspect", image, "--records");
     assertThat(shown.path("super").path("name").asText()).isEqualTo("smpl");
     assertThat(shown.path("super").path("place").asText()).isEqualTo("first");
@@ -114,7 +119,7 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void aTornPackAndATornSuperSectorAreFindings() throws IOException {
-    byte[] image = Files.readAllBytes(walb("ldev512.img"));
+    byte[] image = Files.readAllBytes(walbSample("ldev512.img"));
     image[16 * 512 + 512 + 7]++; // The first data of the pack at lsid 2096.
     Path torn = Files.write(directory.resolve("torn"), image);
     JsonNode shown = json(10, "tool-inspect-log-device", "tool", "inspect", torn.toString());
@@ -133,7 +138,7 @@ class InspectTest extends OfflineCommands {
 
   @Test
   void aDeviceThatIsSmallerThanItsRingIsAFinding() throws IOException {
-    byte[] image = Files.readAllBytes(walb("ldev512.img"));
+    byte[] image = Files.readAllBytes(walbSample("ldev512.img"));
     Path small = Files.write(directory.resolve("small"), Arrays.copyOf(image, 50 * 512));
     JsonNode shown = json(10, "tool-inspect-log-device", "tool", "inspect", small.toString());
     assertThat(shown.path("findings").path(0).path("offsetBytes").asLong()).isEqualTo(50 * 512);

@@ -13,7 +13,7 @@ import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.BackstayException;
 import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,13 +50,13 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
    *
    * @param more options of {@code up}
    */
-  public static LiveGroup launched(Path directory, String... more)
+  public static LiveGroup create(Path directory, String... more)
       throws IOException, InterruptedException {
-    return launched(directory, Map.of(), more);
+    return create(directory, Map.of(), more);
   }
 
   /** The same, with extra environment variables for the group's processes. */
-  public static LiveGroup launched(Path directory, Map<String, String> variables, String... more)
+  public static LiveGroup create(Path directory, Map<String, String> variables, String... more)
       throws IOException, InterruptedException {
     Prerequisites.requireTemporal();
     LiveGroup group = new LiveGroup(directory);
@@ -69,32 +69,32 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   }
 
   /** The answer of a command, and whether it matches its schema. */
-  public static final class Ran extends CliResult {
-    Ran(CliResult cliResult) {
+  public static final class CommandResult extends CliResult {
+    CommandResult(CliResult cliResult) {
       super(cliResult);
     }
 
-    Ran succeeded() {
+    CommandResult succeeded() {
       assertThat(exitCode()).as("%s", this).isZero();
       return this;
     }
 
     /** Returns the answer, which must match that schema of docs/reference/schemas. */
-    public JsonNode fitting(String schema) {
+    public JsonNode successJson(String schema) {
       succeeded();
-      return shapedAs(schema);
+      return validatedJson(schema);
     }
 
-    /** Like {@link #fitting}, for a command whose exit code is a part of the result. */
-    JsonNode shapedAs(String schema) {
-      assertThat(Schema.of(schema).misfits(json())).as(schema + ": " + out()).isEmpty();
+    /** Like {@link #successJson}, for a command whose exit code is a part of the result. */
+    JsonNode validatedJson(String schema) {
+      assertThat(SchemaValidator.of(schema).violations(json())).as(schema + ": " + out()).isEmpty();
       return json();
     }
   }
 
   /** Runs a command in this process, with -o json. */
-  public Ran backstay(String... arguments) {
-    return new Ran(runJson(arguments));
+  public CommandResult backstay(String... arguments) {
+    return new CommandResult(runJson(arguments));
   }
 
   /** Runs a command that must exit 0. */
@@ -112,7 +112,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   public JsonNode up(String... more) {
     try {
       JsonNode status = super.up(more);
-      assertThat(Schema.of("status").misfits(status)).isEmpty();
+      assertThat(SchemaValidator.of("status").violations(status)).isEmpty();
       return status;
     } catch (BackstayException e) {
       throw new AssertionError(e);
@@ -120,28 +120,28 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   }
 
   /** A command running in its own process. */
-  public record Running(String line, Process process, Path out, Path err) {
-    public Ran await() throws IOException, InterruptedException {
+  public record RunningCommand(String line, Process process, Path out, Path err) {
+    public CommandResult await() throws IOException, InterruptedException {
       if (!process.waitFor(WAIT_MAX.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
         throw new AssertionError("no end of %s: %s".formatted(line, Files.readString(err)));
       }
-      return new Ran(
+      return new CommandResult(
           new CliResult(line, process.exitValue(), Files.readString(out), Files.readString(err)));
     }
   }
 
   /** Starts the launcher, with JSON output. */
-  public Running start(String... arguments) throws IOException {
+  public RunningCommand start(String... arguments) throws IOException {
     return launch(List.of("-o", "json"), arguments);
   }
 
   /** Runs Temporal's own command line in the namespace of the group. */
-  public Ran temporal(String... arguments) throws IOException, InterruptedException {
+  public CommandResult temporal(String... arguments) throws IOException, InterruptedException {
     return launch(List.of("temporal"), arguments).await();
   }
 
-  private Running launch(List<String> options, String... arguments) throws IOException {
+  private RunningCommand launch(List<String> options, String... arguments) throws IOException {
     String root = System.getProperty("backstay.root", "..");
     List<String> line =
         new ArrayList<>(List.of(System.getProperty("backstay.launcher", root + "/backstay")));
@@ -155,11 +155,11 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
         .environment()
         .putAll(Map.of("BACKSTAY_DIR", directory().toString(), "BACKSTAY_NO_BUILD", "1"));
     builder.environment().putAll(variables);
-    return new Running(String.join(" ", arguments), builder.start(), out, err);
+    return new RunningCommand(String.join(" ", arguments), builder.start(), out, err);
   }
 
   JsonNode status() {
-    return backstay("status").shapedAs("status");
+    return backstay("status").validatedJson("status");
   }
 
   /** The state of a server, of "temporal" or of "supervisor". */
@@ -189,14 +189,14 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     new ProcessBuilder("kill", "-" + name, Long.toString(pid)).inheritIO().start().waitFor();
   }
 
-  static List<String> names() {
+  static List<String> processNames() {
     return List.of("c0", "s0", "p0", "a0", "w0", "temporal", "supervisor");
   }
 
   /** Waits until the run shows a reason for waiting that contains this word. */
-  public JsonNode awaitWaiting(String workflowId, String word) throws InterruptedException {
+  public JsonNode awaitWaitReason(String workflowId, String word) throws InterruptedException {
     while (true) {
-      Ran answer = backstay("run", "show", workflowId);
+      CommandResult answer = backstay("run", "show", workflowId);
       JsonNode shown = answer.json();
       if (shown.path("waiting").toString().contains(word)) return shown;
       if (shown.hasNonNull("ended"))

@@ -10,10 +10,10 @@ import org.junit.jupiter.api.Test;
 
 /** If the output of a command is lost, a script must be able to notice it. */
 class LostOutputIT {
-  private record Ran(int exit, String err) {}
+  private record CommandResult(int exit, String err) {}
 
   /** Runs a command in a shell, which redirects the output. */
-  private static Ran backstay(String arguments) throws Exception {
+  private static CommandResult backstay(String arguments) throws Exception {
     List<String> line = new ArrayList<>(List.of("bash", "-c"));
     line.add("set -o pipefail; \"$@\" " + arguments);
     line.add("bash");
@@ -21,22 +21,23 @@ class LostOutputIT {
     Process process =
         new ProcessBuilder(line).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
     String err = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
-    return new Ran(process.waitFor(), err);
+    return new CommandResult(process.waitFor(), err);
   }
 
   @Test
   void aFullDiskIsAnError() throws Exception {
     for (String command : List.of("tool completion", "volume --help", "--version")) {
-      Ran ran = backstay(command + " >/dev/full");
-      assertThat(ran.exit()).as(command).isEqualTo(1);
-      assertThat(ran.err()).contains("the output could not be written", "backstay " + command);
+      CommandResult commandResult = backstay(command + " >/dev/full");
+      assertThat(commandResult.exit()).as(command).isEqualTo(1);
+      assertThat(commandResult.err())
+          .contains("the output could not be written", "backstay " + command);
     }
   }
 
   @Test
   void aClosedPipeCausesNoErrorMessage() throws Exception {
-    Ran ran = backstay("tool completion | head -c 1");
-    assertThat(ran.exit()).isEqualTo(141);
-    assertThat(ran.err()).isEmpty();
+    CommandResult commandResult = backstay("tool completion | head -c 1");
+    assertThat(commandResult.exit()).isEqualTo(141);
+    assertThat(commandResult.err()).isEmpty();
   }
 }

@@ -32,7 +32,7 @@ class ManualIT {
   @Test
   void bashCompletesCommandsAndOptions() throws Exception {
     Path script = directory.resolve("completion");
-    Files.writeString(script, CommandLines.run(directory, "tool", "completion").out());
+    Files.writeString(script, InProcessCli.run(directory, "tool", "completion").out());
     assertThat(completed(script, "backstay", "vol")).containsExactly("volume");
     assertThat(completed(script, "backstay", "backup", "full", "--ra"))
         .containsExactly("--rate-limit");
@@ -54,7 +54,7 @@ class ManualIT {
 
   @Test
   void eachCommandHasAManualPage() throws Exception {
-    assertThat(CommandLines.run(directory, "manual", "--to", directory.toString()).exitCode())
+    assertThat(InProcessCli.run(directory, "manual", "--to", directory.toString()).exitCode())
         .isZero();
     assertThat(Files.readString(directory.resolve("backstay-volume-add.1")))
         .startsWith(".TH \"BACKSTAY-VOLUME-ADD\" 1")

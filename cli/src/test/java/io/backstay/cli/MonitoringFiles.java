@@ -50,7 +50,7 @@ final class MonitoringFiles {
   static void assertExposedBy(String scraped) throws IOException {
     Map<String, Set<String>> exposed = new HashMap<>();
     for (String line :
-        (scraped + ofPool() + ATTACHED + LATE).lines().filter(one -> !one.startsWith("#")).toList())
+        (scraped + ofPool() + ATTACHED + LATE).lines().filter(row -> !row.startsWith("#")).toList())
       exposed
           .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
           .addAll(find(MATCHER, line).toList());

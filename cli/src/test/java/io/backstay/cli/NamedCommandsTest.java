@@ -16,7 +16,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.io.InputStream;
@@ -179,7 +179,10 @@ class NamedCommandsTest {
         .storage("s0")
         .archives(ARCHIVES)
         .primary("a0")
-        .log(isLogged ? Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)) : Optional.empty())
+        .log(
+            isLogged
+                ? Optional.of(RecordFixtures.writeLogConfig("/dev/l", 1 << 30, 1 << 26))
+                : Optional.empty())
         .shipping(
             isLogged ? Optional.of(ShippingSettings.defaults(List.of("p0"))) : Optional.empty())
         .build();
@@ -190,12 +193,13 @@ class NamedCommandsTest {
     Set<String> commands = new TreeSet<>();
     for (VolumeKind kind : VolumeKind.values())
       for (boolean answers : new boolean[] {false, true})
-        for (RemedyKind way :
+        for (RemedyKind remedyKind :
             EnumSet.complementOf(
                 EnumSet.of(RemedyKind.REPLACE, RemedyKind.REBUILD, RemedyKind.MANUAL)))
           for (VolumeCopy.Kind copy : VolumeCopy.Kind.values())
             for (String server : ARCHIVES)
-              commands.addAll(commands(record(kind), answers, way, new VolumeCopy(copy, server)));
+              commands.addAll(
+                  commands(record(kind), answers, remedyKind, new VolumeCopy(copy, server)));
     return commands;
   }
 

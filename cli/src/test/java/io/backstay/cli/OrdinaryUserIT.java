@@ -95,11 +95,11 @@ class OrdinaryUserIT {
 
   private JsonNode backstay(String... arguments) throws Exception {
     int exit = exitOf(arguments);
-    assertThat(exit).as("%s: %s", List.of(arguments), said()).isZero();
+    assertThat(exit).as("%s: %s", List.of(arguments), stderr()).isZero();
     return Cbor.jsonMapper().readTree(home.resolveSibling("out").toFile());
   }
 
-  private String said() throws IOException {
+  private String stderr() throws IOException {
     return Files.readString(home.resolveSibling("err"));
   }
 
@@ -141,7 +141,7 @@ class OrdinaryUserIT {
     Path others = Files.createDirectory(directory.resolve("others"));
     Files.setPosixFilePermissions(others, PosixFilePermissions.fromString("rwx------"));
     assertThat(exitOf("status", "--dir", others.toString())).isEqualTo(12);
-    assertThat(said()).contains("permission denied", "run the command as root");
+    assertThat(stderr()).contains("permission denied", "run the command as root");
   }
 
   @Test

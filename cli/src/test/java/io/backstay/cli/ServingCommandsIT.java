@@ -14,7 +14,7 @@ import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -59,11 +59,11 @@ class ServingCommandsIT {
     List<String> line = new ArrayList<>(List.of("volume", "add", volume, "--kind", "logged"));
     line.addAll(List.of("--log-size", "64M", "--tail-size", "8M", "--on-log-full", "block"));
     line.addAll(List.of(more));
-    group.backstay(line.toArray(String[]::new)).fitting("volume-add");
+    group.backstay(line.toArray(String[]::new)).successJson("volume-add");
   }
 
   private JsonNode volume(String name) {
-    return group.backstay("volume", "show", name).fitting("volume-show").path("volume");
+    return group.backstay("volume", "show", name).successJson("volume-show").path("volume");
   }
 
   /** Rules M2 and K5. */
@@ -71,17 +71,18 @@ class ServingCommandsIT {
   void aLoggedVolumeIsServedStoppedStartedAndReset() {
     add("vol1", "--size", "32M");
     assertThat(volume("vol1").path("log").path("protectedNow").asBoolean()).isFalse();
-    group.backstay("volume", "list").fitting("volume-list");
+    group.backstay("volume", "list").successJson("volume-list");
 
-    LiveGroup.Ran refused = group.backstay("snapshot", "take", "vol1", "--label", "early");
+    LiveGroup.CommandResult refused =
+        group.backstay("snapshot", "take", "vol1", "--label", "early");
     assertThat(refused.exitCode()).isEqualTo(4);
     assertThat(refused.error().path("code").asText()).isEqualTo("not-protected");
 
-    JsonNode stopped = group.backstay("volume", "stop", "vol1").fitting("volume-serving");
+    JsonNode stopped = group.backstay("volume", "stop", "vol1").successJson("volume-serving");
     assertThat(stopped.path("state").asText()).isEqualTo("STOPPED");
     assertThat(group.backstay("volume", "stop", "nothing").exitCode()).isEqualTo(6);
     assertThat(group.backstay("volume", "resize", "vol1", "--size", "64M").exitCode()).isEqualTo(4);
-    JsonNode started = group.backstay("volume", "start", "vol1").fitting("volume-serving");
+    JsonNode started = group.backstay("volume", "start", "vol1").successJson("volume-serving");
     assertThat(started.path("nbdUri").asText()).startsWith("nbd+unix:");
 
     JsonNode set = set("vol1", "--compression", "zstd:3", "--cut-interval", "30s");
@@ -92,14 +93,15 @@ class ServingCommandsIT {
     assertThat(group.backstay("volume", "set", "vol1", "--compression", "zip").exitCode())
         .isEqualTo(2);
     assertThat(group.backstay("volume", "set", "vol1").exitCode()).isEqualTo(2);
-    JsonNode shown = group.backstay("volume", "show", "vol1").fitting("volume-show");
+    JsonNode shown = group.backstay("volume", "show", "vol1").successJson("volume-show");
     assertThat(shown.path("settings").path("compression").asText()).isEqualTo("zstd:3");
     assertThat(shown.path("settings").path("cutSeconds").asInt()).isEqualTo(30);
 
     assertThat(group.backstay("volume", "reset", "vol1").exitCode()).isEqualTo(12);
-    JsonNode reset = group.backstay("volume", "reset", "vol1", "--yes").fitting("volume-serving");
+    JsonNode reset =
+        group.backstay("volume", "reset", "vol1", "--yes").successJson("volume-serving");
     assertThat(reset.path("session").asInt()).isEqualTo(1);
-    group.backstay("volume", "accept-loss", "vol1", "--yes").fitting("volume-serving");
+    group.backstay("volume", "accept-loss", "vol1", "--yes").successJson("volume-serving");
   }
 
   /** Rule K5. */
@@ -111,7 +113,7 @@ class ServingCommandsIT {
     String[] command = {
       "volume", "certificate", "vol4", "--name", "db1", "--to", to, "--days", "30"
     };
-    JsonNode made = group.backstay(command).fitting("volume-certificate");
+    JsonNode made = group.backstay(command).successJson("volume-certificate");
     assertThat(made.path("volumes").path(0).path("volume").asText()).isEqualTo("vol4");
     assertThat(made.path("volumes").path(0).path("nbdUri").isNull()).isTrue();
     assertThat(Instant.parse(made.path("validUntil").asText()))
@@ -119,7 +121,7 @@ class ServingCommandsIT {
     byte[] first = Files.readAllBytes(Path.of(made.path("certificateFile").asText()));
 
     serveOverTls();
-    JsonNode renewed = group.backstay(command).fitting("volume-certificate");
+    JsonNode renewed = group.backstay(command).successJson("volume-certificate");
     assertThat(Files.readAllBytes(Path.of(made.path("certificateFile").asText())))
         .isNotEqualTo(first);
     String uri = renewed.path("volumes").path(0).path("nbdUri").asText();
@@ -128,7 +130,7 @@ class ServingCommandsIT {
     assertThat(nbdinfo(uri.replace("vol4", "vol6"))).isNotZero();
 
     command[4] = "db2";
-    LiveGroup.Ran taken = group.backstay(command);
+    LiveGroup.CommandResult taken = group.backstay(command);
     assertThat(taken.exitCode()).isEqualTo(4);
     assertThat(taken.error().path("code").asText()).isEqualTo("not-empty");
     command[2] = "nothing";
@@ -165,7 +167,7 @@ class ServingCommandsIT {
 
   private RawClient connect(String volume) throws IOException {
     String uri = volume(volume).path("nbdUri").asText();
-    return RawClient.using(NbdClient.exportName(uri), NbdClient.address(uri));
+    return RawClient.openSimple(NbdClient.exportName(uri), NbdClient.address(uri));
   }
 
   /** A line of the metrics, as Prometheus reads them. */
@@ -203,7 +205,7 @@ class ServingCommandsIT {
     add("seen", "--size", "16M");
     group.runChecked("backup", "full", "seen");
     try (RawClient client = connect("seen")) {
-      client.store(0, new byte[512]);
+      client.writeAndWait(0, new byte[512]);
     }
     // Otherwise the scrub's metrics would appear only after ten minutes.
     group.runChecked("verify", "seen", "--full");
@@ -215,7 +217,11 @@ class ServingCommandsIT {
     MonitoringFiles.assertExposedBy(metrics());
 
     String token =
-        group.backstay("group", "token", "add").fitting("group-token-add").path("token").asText();
+        group
+            .backstay("group", "token", "add")
+            .successJson("group-token-add")
+            .path("token")
+            .asText();
     String origin = GroupFile.read(group.layout()).consoles().get("g0").origin();
     Function<String, String> api =
         path ->
@@ -229,7 +235,7 @@ class ServingCommandsIT {
           || route.parameters().stream().anyMatch(Route.Parameter::required)) continue;
       JsonNode answer =
           Cbor.jsonMapper().readTree(api.apply(route.path().replace("{volume}", "seen")));
-      assertThat(Schema.of(route.result()).misfits(answer))
+      assertThat(SchemaValidator.of(route.result()).violations(answer))
           .as("%s: %s", route.path(), answer)
           .isEmpty();
     }
@@ -255,15 +261,15 @@ class ServingCommandsIT {
   private JsonNode set(String volume, String... settings) {
     List<String> line = new ArrayList<>(List.of("volume", "set", volume));
     line.addAll(List.of(settings));
-    return group.backstay(line.toArray(String[]::new)).fitting("volume-set");
+    return group.backstay(line.toArray(String[]::new)).successJson("volume-set");
   }
 
   private JsonNode resize(String volume, String size) {
-    return group.backstay("volume", "resize", volume, "--size", size).fitting("volume-resize");
+    return group.backstay("volume", "resize", volume, "--size", size).successJson("volume-resize");
   }
 
-  private String refusal(String volume, String size) {
-    LiveGroup.Ran refused = group.backstay("volume", "resize", volume, "--size", size);
+  private String resizeError(String volume, String size) {
+    LiveGroup.CommandResult refused = group.backstay("volume", "resize", volume, "--size", size);
     assertThat(refused.exitCode()).isEqualTo(4);
     return refused.error().path("code").asText();
   }
@@ -278,8 +284,8 @@ class ServingCommandsIT {
     try (RawClient before = connect("vol2")) {
       assertThat(resize("vol2", "48M").path("formerBytes").asLong()).isEqualTo(16 * MIB);
       assertThat(volume("vol2").path("sizeBytes").asLong()).isEqualTo(48 * MIB);
-      before.store(16 * MIB - 4096, bytes);
-      before.store(48 * MIB - 8192, bytes);
+      before.writeAndWait(16 * MIB - 4096, bytes);
+      before.writeAndWait(48 * MIB - 8192, bytes);
       assertThat(metrics().lines())
           .anyMatch(line -> line.matches(metric("requests_seconds_count", "kind=\"write\"", "2")))
           .anyMatch(line -> line.matches(metric("requests_seconds_bucket", "le=", "2")))
@@ -295,7 +301,7 @@ class ServingCommandsIT {
       assertThat(after.read(48 * MIB - 8192, 8192)).isEqualTo(bytes);
     }
     assertThat(resize("vol2", "48M").path("formerBytes").asLong()).isEqualTo(48 * MIB);
-    assertThat(refusal("vol2", "32M")).isEqualTo("would-shrink");
+    assertThat(resizeError("vol2", "32M")).isEqualTo("would-shrink");
     assertThat(group.backstay("volume", "resize", "vol2", "--size", "50000000").exitCode())
         .isEqualTo(2);
   }
@@ -306,11 +312,11 @@ class ServingCommandsIT {
     Path data = directory.resolve("data");
     lengthen(data, 16 * MIB);
     add("vol3", "--data", data.toString());
-    assertThat(refusal("vol3", "24M")).isEqualTo("too-small");
+    assertThat(resizeError("vol3", "24M")).isEqualTo("too-small");
     lengthen(data, 24 * MIB);
     try (RawClient client = connect("vol3")) {
       resize("vol3", "24M");
-      client.store(24 * MIB - 512, new byte[512]);
+      client.writeAndWait(24 * MIB - 512, new byte[512]);
     }
   }
 
@@ -319,23 +325,26 @@ class ServingCommandsIT {
   void commandsThatDisconnectClientsNameThemAndNeedYes() throws Exception {
     add("used", "--size", "16M");
     try (RawClient client = connect("used")) {
-      client.store(0, new byte[512]);
+      client.writeAndWait(0, new byte[512]);
       for (List<String> line :
           List.of(
               List.of("down"),
               List.of("volume", "stop", "used"),
               List.of("server", "restart", "s0"))) {
-        LiveGroup.Ran ran = group.backstay(line.toArray(String[]::new));
-        assertThat(ran.exitCode()).as("%s", line).isEqualTo(7);
-        assertThat(ran.error().path("found").asText())
+        LiveGroup.CommandResult commandResult = group.backstay(line.toArray(String[]::new));
+        assertThat(commandResult.exitCode()).as("%s", line).isEqualTo(7);
+        assertThat(commandResult.error().path("found").asText())
             .contains("used is in use by java (pid " + ProcessHandle.current().pid());
       }
       JsonNode clear =
-          group.backstay("volume", "delete", "used", "--dry-run").fitting("volume-delete-dry-run");
+          group
+              .backstay("volume", "delete", "used", "--dry-run")
+              .successJson("volume-delete-dry-run");
       assertThat(clear.at("/obstacles/0/code").asText()).isEqualTo("in-use");
-      client.store(0, new byte[512]);
-      group.backstay("volume", "stop", "used", "--yes").fitting("volume-serving");
-      assertThatThrownBy(() -> client.store(0, new byte[512])).isInstanceOf(IOException.class);
+      client.writeAndWait(0, new byte[512]);
+      group.backstay("volume", "stop", "used", "--yes").successJson("volume-serving");
+      assertThatThrownBy(() -> client.writeAndWait(0, new byte[512]))
+          .isInstanceOf(IOException.class);
     }
   }
 
@@ -344,7 +353,7 @@ class ServingCommandsIT {
   void aRestartedServerIsServingWhenTheCommandReturns() {
     long before = LiveGroup.pid(group.status(), "a0");
     JsonNode restarted =
-        group.backstay("server", "restart", "a0", "--yes").fitting("server-restart");
+        group.backstay("server", "restart", "a0", "--yes").successJson("server-restart");
     assertThat(restarted.path("servers").path(0).asText()).isEqualTo("a0");
     JsonNode after = group.status();
     assertThat(LiveGroup.state(after, "a0")).isEqualTo("UP");
@@ -356,10 +365,10 @@ class ServingCommandsIT {
   @Tag("system")
   void aDeletedVolumeIsRecoveredAfterOneApproval() throws Exception {
     add("vol5", "--size", "8M");
-    group.backstay("backup", "full", "vol5").fitting("backup-full");
+    group.backstay("backup", "full", "vol5").successJson("backup-full");
     Files.delete(group.directory().resolve("servers/s0/storage/volumes/vol5/data"));
-    group.backstay("server", "restart", "s0", "--yes").fitting("server-restart");
-    group.backstay("recover", "run", "vol5", "--yes").fitting("recover-run");
+    group.backstay("server", "restart", "s0", "--yes").successJson("server-restart");
+    group.backstay("recover", "run", "vol5", "--yes").successJson("recover-run");
     assertThat(volume("vol5").path("nbdUri").asText()).startsWith("nbd+unix:");
   }
 
@@ -372,13 +381,13 @@ class ServingCommandsIT {
     group.runChecked("server", "restart", "s0", "--yes");
 
     String id = startWaitingRecovery("asking");
-    group.backstay("run", "reject", id).fitting("run-answer");
+    group.backstay("run", "reject", id).successJson("run-answer");
     assertThat(group.backstay("run", "wait", id).exitCode()).isNotZero();
     assertThat(group.backstay("run", "reject", id).exitCode()).as("nothing waits").isEqualTo(6);
 
     id = startWaitingRecovery("asking");
     assertThat(group.backstay("run", "approve", id).exitCode()).as("not confirmed").isEqualTo(12);
-    group.backstay("run", "approve", id, "--yes").fitting("run-answer");
+    group.backstay("run", "approve", id, "--yes").successJson("run-answer");
     group.runChecked("run", "wait", id);
     assertThat(volume("asking").path("nbdUri").asText()).startsWith("nbd+unix:");
   }
@@ -394,7 +403,7 @@ class ServingCommandsIT {
     group.backstay("recover", "run", volume, "--detach");
     String[] list = {"run", "list", "--waiting", "--volume", volume};
     Await.until("the recovery asks", () -> !group.runChecked(list).isEmpty());
-    return group.backstay(list).fitting("run-list-waiting").at("/0/id").asText();
+    return group.backstay(list).successJson("run-list-waiting").at("/0/id").asText();
   }
 
   /** Rule U13: the points, the data and the log backup are all recovered. */
@@ -404,17 +413,19 @@ class ServingCommandsIT {
     add("vol13", "--size", "8M");
     byte[] written = new byte[4096];
     Arrays.fill(written, (byte) 6);
-    group.backstay("backup", "full", "vol13").fitting("backup-full");
+    group.backstay("backup", "full", "vol13").successJson("backup-full");
     try (RawClient client = connect("vol13")) {
-      client.store(MIB, written);
+      client.writeAndWait(MIB, written);
     }
-    group.backstay("volume", "delete", "vol13", "--delete-data", "--yes").fitting("volume-delete");
-    JsonNode back = group.backstay("volume", "undelete", "vol13").fitting("volume-undelete");
+    group
+        .backstay("volume", "delete", "vol13", "--delete-data", "--yes")
+        .successJson("volume-delete");
+    JsonNode back = group.backstay("volume", "undelete", "vol13").successJson("volume-undelete");
     assertThat(back.has("error")).as("%s", back).isFalse();
     try (RawClient client = connect("vol13")) {
       assertThat(client.read(MIB, written.length)).isEqualTo(written);
     }
-    group.backstay("recover", "run", "vol13", "--yes").fitting("recover-run");
+    group.backstay("recover", "run", "vol13", "--yes").successJson("recover-run");
     assertThat(volume("vol13").path("protection").asText()).isEqualTo("CONTINUOUS");
   }
 

@@ -77,7 +77,7 @@ class SmokeIT {
     group.kill("a0");
     assertThat(backupRun().hasNonNull("ended")).as("ended before the kill").isFalse();
 
-    JsonNode backup = group.backstay("run", "wait", "full-backup/plain").fitting("backup-full");
+    JsonNode backup = group.backstay("run", "wait", "full-backup/plain").successJson("backup-full");
 
     assertThat(backup.path("bytesResent").asLong()).isLessThan(SIZE_BYTES / 2);
     assertThat(Files.mismatch(disk, restore("plain", "--archive", "a0"))).isEqualTo(-1);
@@ -91,7 +91,7 @@ class SmokeIT {
       file.write(randomBytes(4096));
     }
 
-    JsonNode backup = group.backstay("backup", "hash", "plain").fitting("backup-hash");
+    JsonNode backup = group.backstay("backup", "hash", "plain").successJson("backup-hash");
 
     assertThat(backup.path("bytesSent").asLong()).isBetween(4096L, 2L << 20);
     assertThat(Files.mismatch(disk, restore("plain", "--archive", "a0"))).isEqualTo(-1);

@@ -9,7 +9,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
 import java.nio.charset.StandardCharsets;
@@ -45,7 +45,7 @@ class UpAndDownIT {
 
   private TreeMap<String, Long> pids() {
     JsonNode status = group.status();
-    return LiveGroup.names().stream()
+    return LiveGroup.processNames().stream()
         .collect(
             Collectors.toMap(
                 name -> name, name -> LiveGroup.pid(status, name), (a, b) -> b, TreeMap::new));
@@ -53,7 +53,7 @@ class UpAndDownIT {
 
   private void assertAllUp() {
     JsonNode status = group.status();
-    assertThat(LiveGroup.names())
+    assertThat(LiveGroup.processNames())
         .allSatisfy(name -> assertThat(LiveGroup.state(status, name)).as(name).isEqualTo("UP"));
   }
 
@@ -76,7 +76,7 @@ class UpAndDownIT {
     assertThat(supervisor).exists();
 
     JsonNode status = group.up();
-    assertThat(LiveGroup.names())
+    assertThat(LiveGroup.processNames())
         .allSatisfy(name -> assertThat(LiveGroup.state(status, name)).as(name).isEqualTo("UP"));
   }
 
@@ -89,9 +89,9 @@ class UpAndDownIT {
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().put("BACKSTAY_TEMPORAL", directory.resolve("no-such").toString());
     Process up = builder.start();
-    String said = new String(up.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(up.waitFor()).as("rule K8: %s", said).isEqualTo(8);
-    assertThat(said).contains("\"code\":\"unreachable\"", "--temporal HOST:PORT");
+    String output = new String(up.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(up.waitFor()).as("rule K8: %s", output).isEqualTo(8);
+    assertThat(output).contains("\"code\":\"unreachable\"", "--temporal HOST:PORT");
   }
 
   @Test
@@ -187,19 +187,19 @@ class UpAndDownIT {
   @Tag("kill")
   void aCatalogWhoseDirectoryIsLostIsNotReinitialized() throws Exception {
     group.up();
-    assertThat(group.backstay("down").fitting("down").path("stillRunning")).isEmpty();
+    assertThat(group.backstay("down").successJson("down").path("stillRunning")).isEmpty();
     Path kept = group.layout().serverDirectory("c0").resolve("catalog");
-    Path aside = directory.resolve("aside");
-    Files.move(kept, aside);
+    Path movedTo = directory.resolve("aside");
+    Files.move(kept, movedTo);
 
-    LiveGroup.Ran up = group.backstay("up");
+    LiveGroup.CommandResult up = group.backstay("up");
     assertThat(up.exitCode()).as("rule K1: %s", up.err()).isNotZero();
     assertThat(up.error().path("message").asText()).contains("catalog", "is missing");
     assertThat(up.error().path("next").asText()).contains("backstay up --replace c0");
     assertThat(kept).doesNotExist();
     assertThat(group.group().isRunning(GroupFile.read(group.layout()))).isFalse();
 
-    Files.move(aside, kept);
+    Files.move(movedTo, kept);
     group.up();
     assertAllUp();
   }
@@ -209,7 +209,7 @@ class UpAndDownIT {
     GroupLayout layout = group.layout();
     Instant longAgo = Instant.now().minus(Duration.ofDays(366));
     CertificateAuthority.open(
-            layout.caDirectory(), group.status().path("group").asText(), new FixedTime(longAgo))
+            layout.caDirectory(), group.status().path("group").asText(), new FixedClockEnv(longAgo))
         .issue(name, role, layout.certificatesDirectory());
   }
 
@@ -225,13 +225,13 @@ class UpAndDownIT {
     LiveGroup group = new LiveGroup(directory.resolve("its"));
     group
         .backstay("up", "--gateways", "0", "--while", Long.toString(other.pid()))
-        .fitting("status");
+        .successJson("status");
     other.destroyForcibly();
     Await.until(
         "all are gone",
         () -> {
           JsonNode status = group.status();
-          return LiveGroup.names().stream()
+          return LiveGroup.processNames().stream()
               .allMatch(name -> LiveGroup.state(status, name).equals("DOWN"));
         });
   }
@@ -244,7 +244,7 @@ class UpAndDownIT {
     TreeMap<String, Long> before = pids();
     try (LiveGroup other = new LiveGroup(directory.resolve("other"))) {
       other.up();
-      JsonNode down = other.backstay("down").fitting("down");
+      JsonNode down = other.backstay("down").successJson("down");
       assertThat(down.path("stillRunning")).isEmpty();
     }
     assertAllUp();
@@ -278,13 +278,13 @@ class UpAndDownIT {
     group.up();
     String id = group.status().path("group").asText();
     String address = group.status().path("servers").path(0).path("address").asText();
-    assertThat(group.backstay("down").fitting("down").path("stillRunning")).isEmpty();
+    assertThat(group.backstay("down").successJson("down").path("stillRunning")).isEmpty();
     JsonNode down = group.status();
-    assertThat(LiveGroup.names())
+    assertThat(LiveGroup.processNames())
         .allSatisfy(name -> assertThat(LiveGroup.state(down, name)).as(name).isEqualTo("DOWN"));
     assertThat(group.backstay("status").exitCode()).isEqualTo(8);
     assertThat(group.backstay("run", "list").exitCode()).as("not 'no runs'").isEqualTo(8);
-    assertThat(group.backstay("down").fitting("down").path("stillRunning"))
+    assertThat(group.backstay("down").successJson("down").path("stillRunning"))
         .as("down again is no error")
         .isEmpty();
 

@@ -136,7 +136,7 @@ class WalbSamplesIT {
   private static JsonNode json(String... arguments) throws IOException {
     String[] line =
         Stream.concat(Stream.of("-o", "json"), Stream.of(arguments)).toArray(String[]::new);
-    CliResult ran = CommandLines.run(Path.of("nowhere"), line);
+    CliResult ran = InProcessCli.run(Path.of("nowhere"), line);
     assertThat(ran.exitCode()).as(ran.err()).isZero();
     return Cbor.jsonMapper().readTree(ran.out());
   }

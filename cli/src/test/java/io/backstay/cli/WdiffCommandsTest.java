@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Converts, merges, applies and inspects files of walb and Backstay, undamaged and damaged. */
-class WdiffCommandsTest extends OfflineCommands {
+class WdiffCommandsTest extends OfflineCli {
   private static final String S512 =
       "5665e318f200707e6625a54dda9dce9092f3ec2e237689884b5880aa861f1ab0";
   private static final String S512_R512 =
@@ -286,6 +286,6 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   private static String sample(String name) {
-    return walb(name).toString();
+    return walbSample(name).toString();
   }
 }

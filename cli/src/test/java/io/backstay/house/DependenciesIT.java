@@ -34,7 +34,8 @@ class DependenciesIT {
   /** The rows of the tables: name to version and licence. */
   static Map<String, String[]> listed() throws IOException {
     Map<String, String[]> rows = new TreeMap<>();
-    for (String line : Files.readAllLines(House.root().resolve("docs/reference/dependencies.md"))) {
+    for (String line :
+        Files.readAllLines(Codebase.root().resolve("docs/reference/dependencies.md"))) {
       String[] cells = line.split(" ?\\| ?");
       if (cells.length == 4 && !cells[2].equals("version") && !cells[1].startsWith("--"))
         rows.put(cells[1], new String[] {cells[2], cells[3]});
@@ -62,14 +63,14 @@ class DependenciesIT {
     }
     assertThat(shipped).isNotEmpty();
     shipped.removeIf(
-        one -> one.startsWith("jspecify ")); // some test class paths contain two versions
+        library -> library.startsWith("jspecify ")); // some test class paths contain two versions
     assertThat(documented).containsAll(shipped);
   }
 
   @Test
   void theModulesOfTheTemporalServerAreListedWithTheirVersions() throws IOException {
     Map<String, String[]> listed = listed();
-    String required = Files.readString(House.root().resolve("deployment/temporal/go.mod"));
+    String required = Files.readString(Codebase.root().resolve("deployment/temporal/go.mod"));
     MODULE
         .matcher(required)
         .results()

@@ -48,7 +48,7 @@ class MessagesIT {
     try (StandardJavaFileManager files =
         compiler.getStandardFileManager(null, null, StandardCharsets.UTF_8)) {
       List<Path> sources =
-          House.sources("main").keySet().stream().map(House.root()::resolve).toList();
+          Codebase.sources("main").keySet().stream().map(Codebase.root()::resolve).toList();
       String classes =
           System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
       List<String> options = List.of("-proc:none", "-cp", classes);
@@ -59,13 +59,13 @@ class MessagesIT {
       trees = Trees.instance(task);
       Iterable<? extends CompilationUnitTree> units = task.parse();
       task.analyze();
-      for (CompilationUnitTree unit : units) new Messages().scan(unit, null);
+      for (CompilationUnitTree unit : units) new MessageScanner().scan(unit, null);
     }
 
     assertThat(String.join("\n", found)).isEmpty();
   }
 
-  private final class Messages extends TreePathScanner<Void, Void> {
+  private final class MessageScanner extends TreePathScanner<Void, Void> {
     @Override
     public Void visitNewClass(NewClassTree tree, Void nothing) {
       // Outside the servers and the formats, a wrong argument may be the user's.

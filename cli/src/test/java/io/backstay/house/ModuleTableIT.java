@@ -21,9 +21,9 @@ class ModuleTableIT {
   private static final String TEMPORAL = "io.temporal io.grpc com.google.protobuf com.uber.m3 ";
 
   /** What a module may use: other modules, and the packages of libraries. */
-  private record Allowed(List<String> modules, List<String> packages) {}
+  private record AllowedDependencies(List<String> modules, List<String> packages) {}
 
-  private static final Map<String, Allowed> TABLE =
+  private static final Map<String, AllowedDependencies> TABLE =
       Map.ofEntries(
           row("wire-protocol", "", ""),
           row("dqlite", "", ""),
@@ -62,10 +62,11 @@ class ModuleTableIT {
               TEMPORAL + "io.micrometer picocli com.google.zxing ch.qos.logback org.jspecify"));
 
   /** Adds what every module may use. The lists are separated by spaces. */
-  private static Map.Entry<String, Allowed> row(String module, String modules, String packages) {
+  private static Map.Entry<String, AllowedDependencies> row(
+      String module, String modules, String packages) {
     return Map.entry(
         module,
-        new Allowed(
+        new AllowedDependencies(
             List.of(("wire-protocol " + modules).split(" ")),
             List.of(("java org.slf4j com.fasterxml.jackson " + packages).split(" "))));
   }
@@ -73,7 +74,7 @@ class ModuleTableIT {
   @Test
   void everyModuleNamesOnlyWhatTheTableAllows() {
     TreeSet<String> violations =
-        House.classes().stream()
+        Codebase.classes().stream()
             .flatMap(type -> type.getDirectDependenciesFromSelf().stream())
             .flatMap(dependency -> violation(dependency).stream())
             .collect(Collectors.toCollection(TreeSet::new));
@@ -82,7 +83,7 @@ class ModuleTableIT {
 
   @Test
   void everyModuleInTheTableIsFound() {
-    assertThat(House.classes().stream().map(House::moduleOf).distinct())
+    assertThat(Codebase.classes().stream().map(Codebase::moduleOf).distinct())
         .containsExactlyInAnyOrderElementsOf(TABLE.keySet());
   }
 
@@ -92,13 +93,13 @@ class ModuleTableIT {
         .matching("io.backstay.(*)..")
         .should()
         .beFreeOfCycles()
-        .check(House.classes());
+        .check(Codebase.classes());
     for (String module : List.of("workflow", "client", "gateway", "host", "cli"))
       SlicesRuleDefinition.slices()
           .matching("io.backstay.%s.(*)..".formatted(module))
           .should()
           .beFreeOfCycles()
-          .check(House.classes());
+          .check(Codebase.classes());
   }
 
   /** Commands go through the client. Only those that start or move a group bypass it. */
@@ -123,25 +124,25 @@ class ModuleTableIT {
   /** The source files of the module cli that use one of these types. */
   private static Stream<String> usersOf(Class<?>... types) {
     return Stream.of(types)
-        .flatMap(type -> House.classes().get(type).getDirectDependenciesToSelf().stream())
+        .flatMap(type -> Codebase.classes().get(type).getDirectDependenciesToSelf().stream())
         .map(Dependency::getOriginClass)
-        .filter(user -> House.moduleOf(user).equals("cli"))
-        .map(House::fileOf);
+        .filter(user -> Codebase.moduleOf(user).equals("cli"))
+        .map(Codebase::fileOf);
   }
 
   private static Optional<String> violation(Dependency dependency) {
     JavaClass origin = dependency.getOriginClass();
     JavaClass target = dependency.getTargetClass().getBaseComponentType();
-    String module = House.moduleOf(origin);
+    String module = Codebase.moduleOf(origin);
     if (target.isPrimitive() || allowed(module, target)) {
       return Optional.empty();
     }
-    return Optional.of(module + ": " + House.fileOf(origin) + " uses " + target.getName());
+    return Optional.of(module + ": " + Codebase.fileOf(origin) + " uses " + target.getName());
   }
 
   private static boolean allowed(String module, JavaClass target) {
     if (target.getName().startsWith("io.backstay.")) {
-      String other = House.moduleOf(target);
+      String other = Codebase.moduleOf(target);
       return other.equals(module) || TABLE.get(module).modules().contains(other);
     }
     return TABLE.get(module).packages().stream()

@@ -23,14 +23,14 @@ class NamesIT {
 
   @Test
   void noPackageHasAMeaninglessName() {
-    assertThat(House.classes().stream().map(JavaClass::getPackageName).distinct())
+    assertThat(Codebase.classes().stream().map(JavaClass::getPackageName).distinct())
         .noneMatch(name -> VAGUE_PACKAGE.matcher(name).matches());
   }
 
   @Test
   void noTypeHasAMeaninglessName() {
     assertThat(
-            House.classes().stream()
+            Codebase.classes().stream()
                 .filter(type -> VAGUE_TYPE.matcher(type.getSimpleName()).matches())
                 .map(JavaClass::getName))
         .isEmpty();
@@ -39,7 +39,7 @@ class NamesIT {
   @Test
   void noTestUsesAHostSpecificPath() {
     List<String> offenders =
-        House.sources("test").entrySet().stream()
+        Codebase.sources("test").entrySet().stream()
             .filter(source -> LOCAL_PATH.matcher(source.getValue()).find())
             .map(Map.Entry::getKey)
             .toList();

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  * -Dbackstay.write=true}.
  */
 class RulesIT {
-  private static final Path DOCUMENT = House.root().resolve("docs/contributing/rules.md");
+  private static final Path DOCUMENT = Codebase.root().resolve("docs/contributing/rules.md");
 
   /** Groups: everything before the tests column, the rule, the code. */
   private static final Pattern ROW =
@@ -43,8 +43,8 @@ class RulesIT {
   @Test
   void everyRuleThatTheSourcesCiteHasOneRow() throws IOException {
     Set<String> cited = new TreeSet<>();
-    House.sources("main").values().forEach(text -> cited.addAll(citations(text)));
-    House.sources("test").values().forEach(text -> cited.addAll(citations(text)));
+    Codebase.sources("main").values().forEach(text -> cited.addAll(citations(text)));
+    Codebase.sources("test").values().forEach(text -> cited.addAll(citations(text)));
     assertThat(rows().map(row -> row.group(2)).toList()).doesNotHaveDuplicates().containsAll(cited);
   }
 
@@ -115,7 +115,7 @@ class RulesIT {
 
   private static Map<String, String> textsByName(String part) {
     Map<String, String> texts = new TreeMap<>();
-    House.sources(part)
+    Codebase.sources(part)
         .forEach((path, text) -> {
           String file = Path.of(path).getFileName().toString();
           texts.merge(file.replace(".java", ""), text, String::concat);

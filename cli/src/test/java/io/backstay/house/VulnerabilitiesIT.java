@@ -75,7 +75,8 @@ class VulnerabilitiesIT {
   }
 
   private static boolean isAffected(JsonNode affected, String version) {
-    for (JsonNode one : affected.path("versions")) if (one.asText().equals(version)) return true;
+    for (JsonNode listed : affected.path("versions"))
+      if (listed.asText().equals(version)) return true;
     for (JsonNode range : affected.path("ranges")) {
       if (range.path("type").asText().equals("GIT")) continue;
       boolean inside = false;

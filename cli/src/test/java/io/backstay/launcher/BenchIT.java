@@ -33,9 +33,9 @@ class BenchIT {
             .directory(work.toFile())
             .redirectErrorStream(true)
             .start();
-    String said = new String(bash.getInputStream().readAllBytes(), UTF_8);
-    assertThat(bash.waitFor()).as(said).isEqualTo(expectedExit);
-    return said;
+    String output = new String(bash.getInputStream().readAllBytes(), UTF_8);
+    assertThat(bash.waitFor()).as(output).isEqualTo(expectedExit);
+    return output;
   }
 
   @Test

@@ -1,11 +1,11 @@
 package io.backstay.launcher;
 
-import static io.backstay.launcher.Script.executable;
+import static io.backstay.launcher.ScriptRunner.executable;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.launcher.Script.Outcome;
-import io.backstay.launcher.Script.Started;
+import io.backstay.launcher.ScriptRunner.Outcome;
+import io.backstay.launcher.ScriptRunner.RunningScript;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -103,7 +103,7 @@ class LauncherIT {
         "say() { :; }; die() { echo \"$2\" >&2; exit \"$1\"; }",
         "source \"$1\" && fetch \"$jdk_url\" \"$jdk_sha256\" unpack_jdk \"$tools/jdk\"");
     Outcome outcome =
-        new Script(temp.resolve("download"), path)
+        new ScriptRunner(temp.resolve("download"), path)
             .with("tools", temp.resolve("tools"))
             .run(ROOT.resolve("scripts/toolchain.sh").toString());
 
@@ -139,7 +139,7 @@ class LauncherIT {
 
   @Test
   void theTestCommandPassesItsOptionsToMavenAndReturnsItsExitCode() throws IOException {
-    Script launcher = launcher(jdk("jdk-25", "25"));
+    ScriptRunner launcher = launcher(jdk("jdk-25", "25"));
     assertThat(launcher.run("test").code()).isZero();
     assertThat(tree.resolve("maven-runs")).content().endsWith(" verify\n");
 
@@ -187,7 +187,7 @@ class LauncherIT {
 
   /** Builds with a Maven that ends with these commands, then checks that a second try works. */
   private Outcome failOnce(String commands) throws IOException {
-    Script launcher = launcher(jdk("jdk-25", "25"));
+    ScriptRunner launcher = launcher(jdk("jdk-25", "25"));
     String healthy = Files.readString(tree.resolve("mvnw"));
     Files.writeString(tree.resolve("mvnw"), healthy + commands);
     Outcome failed = launcher.run("status");
@@ -257,11 +257,11 @@ class LauncherIT {
   @Test
   void twoConcurrentLaunchersBuildOnce() throws IOException {
     Path jdk = jdk("jdk-25", "25");
-    Started one = launcher(jdk).start("status");
-    Started other = launcher(jdk).start("status");
+    RunningScript one = launcher(jdk).start("status");
+    RunningScript other = launcher(jdk).start("status");
 
-    assertThat(Script.finish(one).code()).isZero();
-    assertThat(Script.finish(other).code()).isZero();
+    assertThat(ScriptRunner.finish(one).code()).isZero();
+    assertThat(ScriptRunner.finish(other).code()).isZero();
     assertThat(mavenRuns()).isEqualTo(1);
   }
 
@@ -289,14 +289,16 @@ class LauncherIT {
     Path newer = jdk("jdk-26", "26");
     Path wanted = jdk("jdk-25", "25");
     Files.createSymbolicLink(path.resolve("java"), wanted.resolve("bin/java"));
-    Script script =
-        new Script(tree.resolve("backstay"), path).with("JAVA_HOME", newer).with("HOME", temp);
+    ScriptRunner script =
+        new ScriptRunner(tree.resolve("backstay"), path)
+            .with("JAVA_HOME", newer)
+            .with("HOME", temp);
 
     assertThat(script.run("status").out()).contains("-Dbackstay.home=" + wanted);
   }
 
-  private Script launcher(Path jdk) {
-    return new Script(tree.resolve("backstay"), path)
+  private ScriptRunner launcher(Path jdk) {
+    return new ScriptRunner(tree.resolve("backstay"), path)
         .with("BACKSTAY_JAVA_HOME", jdk)
         .with("HOME", temp);
   }

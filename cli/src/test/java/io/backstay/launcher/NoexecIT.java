@@ -2,7 +2,7 @@ package io.backstay.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.launcher.Script.Outcome;
+import io.backstay.launcher.ScriptRunner.Outcome;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ class NoexecIT {
     Path image = Files.write(directory.resolve("image"), new byte[1 << 20]);
     Path home = Files.createDirectory(directory.resolve("home"));
     Path script =
-        Script.executable(
+        ScriptRunner.executable(
             directory.resolve("noexec.sh"),
             "#!/bin/bash",
             "set -e",
@@ -33,12 +33,12 @@ class NoexecIT {
             "export HOME=%s BACKSTAY_JAVA_OPTS=-Djava.io.tmpdir=%s".formatted(home, home),
             "exec %s \"$@\"".formatted(launcher));
     Path unshared =
-        Script.executable(
+        ScriptRunner.executable(
             directory.resolve("unshared.sh"),
             "#!/bin/bash",
             "exec unshare --mount %s \"$@\"".formatted(script));
     Outcome outcome =
-        new Script(unshared, Path.of("/usr/sbin"))
+        new ScriptRunner(unshared, Path.of("/usr/sbin"))
             .with("BACKSTAY_NO_BUILD", 1)
             .with("BACKSTAY_JAVA_HOME", System.getProperty("java.home"))
             .run("tool", "apply-wdiff", image.toString(), wdiff.toString());

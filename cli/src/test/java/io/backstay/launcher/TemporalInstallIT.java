@@ -1,11 +1,11 @@
 package io.backstay.launcher;
 
-import static io.backstay.launcher.Script.executable;
+import static io.backstay.launcher.ScriptRunner.executable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import io.backstay.launcher.Script.Outcome;
-import io.backstay.launcher.Script.Started;
+import io.backstay.launcher.ScriptRunner.Outcome;
+import io.backstay.launcher.ScriptRunner.RunningScript;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -66,10 +66,10 @@ class TemporalInstallIT {
 
   @Test
   void twoConcurrentCallersBuildOnce() throws IOException {
-    Started one = script().start();
-    Started other = script().start();
+    RunningScript one = script().start();
+    RunningScript other = script().start();
 
-    assertThat(Script.finish(one).out()).isEqualTo(Script.finish(other).out());
+    assertThat(ScriptRunner.finish(one).out()).isEqualTo(ScriptRunner.finish(other).out());
     assertThat(goRuns()).isEqualTo(1);
   }
 
@@ -174,7 +174,7 @@ class TemporalInstallIT {
   }
 
   /** On a host without Go. */
-  private Script withoutGo(String sha256, String proxy) throws IOException {
+  private ScriptRunner withoutGo(String sha256, String proxy) throws IOException {
     Path original = ROOT.resolve("deployment/temporal");
     Path scripts = Files.createDirectory(temp.resolve("scripts"));
     try (Stream<Path> files = Files.list(original)) {
@@ -210,12 +210,12 @@ class TemporalInstallIT {
     return "http://127.0.0.1:" + server.getAddress().getPort();
   }
 
-  private Script script() {
+  private ScriptRunner script() {
     return script(ROOT.resolve("deployment/temporal"));
   }
 
-  private Script script(Path scripts) {
-    return new Script(scripts.resolve("install.sh"), path)
+  private ScriptRunner script(Path scripts) {
+    return new ScriptRunner(scripts.resolve("install.sh"), path)
         .with("XDG_CACHE_HOME", cache)
         .with("HOME", temp);
   }

@@ -69,7 +69,7 @@ class DamagedFilesIT {
 
   @BeforeAll
   static void make() throws Exception {
-    base = FailingGroup.make();
+    base = FailingGroup.create();
     base.group.archive.disk.directory("/restore").list();
   }
 
@@ -97,13 +97,13 @@ class DamagedFilesIT {
   @MethodSource("damages")
   void allPointsAreRecoveredAfterAnyDamageToAnArchiveFile(
       String below, String name, FileDamage damage) throws Exception {
-    try (FailingGroup failing = base.twin()) {
-      failing.change();
+    try (FailingGroup failing = base.copy()) {
+      failing.writeAndCut();
       failing.awaitDelivery(List.of("a0", "a1"));
       List<Long> before = failing.group.points().stream().map(Point::gid).toList();
-      failing.group.archive.die();
+      failing.group.archive.kill();
       Directory directory = failing.group.archive.disk.directory(VOLUME + below);
-      damage.on(directory, newest(directory, name));
+      damage.applyTo(directory, newest(directory, name));
       failing.group.archive.start();
       for (Point point : failing.group.points()) verify(failing, point.gid());
       List<String> steps = recover(failing);
@@ -127,7 +127,8 @@ class DamagedFilesIT {
   }
 
   private static String newest(Directory directory, String name) throws Exception {
-    List<String> all = directory.list().stream().filter(it -> Pattern.matches(name, it)).toList();
+    List<String> all =
+        directory.list().stream().filter(file -> Pattern.matches(name, file)).toList();
     assertThat(all).as("files like %s", name).isNotEmpty();
     return all.getLast();
   }
@@ -139,24 +140,24 @@ class DamagedFilesIT {
   @MethodSource("damagesOfProxies")
   void theBackupContinuesAfterAnyDamageToAProxyFile(String below, String name, FileDamage damage)
       throws Exception {
-    try (FailingGroup failing = base.twin()) {
-      failing.group.archive.die();
-      failing.group.otherArchive.die();
-      for (int i = 0; i < 3; i++) failing.change();
+    try (FailingGroup failing = base.copy()) {
+      failing.group.archive.kill();
+      failing.group.otherArchive.kill();
+      for (int i = 0; i < 3; i++) failing.writeAndCut();
       failing.awaitSent();
-      failing.group.proxy.die();
+      failing.group.proxy.kill();
       Directory directory = failing.group.proxy.disk.directory(VOLUME + below);
-      damage.on(directory, newest(directory, name));
+      damage.applyTo(directory, newest(directory, name));
       failing.group.proxy.start();
       failing.group.archive.start();
       failing.group.otherArchive.start();
-      failing.change();
+      failing.writeAndCut();
       failing.awaitSent();
-      LoggedSource.await(() -> !failing.isUnderWay());
+      LoggedVolumeFixture.await(() -> !failing.hasUndeliveredDiffs());
       recover(failing);
-      failing.change();
+      failing.writeAndCut();
       failing.awaitDelivery(List.of("a0", "a1"));
-      failing.source.assertRestored(failing.source.newest());
+      failing.source.assertRestored(failing.source.newestGid());
     }
   }
 
@@ -164,19 +165,19 @@ class DamagedFilesIT {
   @ParameterizedTest
   @ValueSource(strings = {"image-000000.sums", "image-000000.raw"})
   void aVolumeWithOneArchiveGetsABackup(String name) throws Exception {
-    try (FailingGroup failing = FailingGroup.make(List.of("a0"))) {
-      for (TwinGroup.Server server : failing.servers().values()) server.start();
+    try (FailingGroup failing = FailingGroup.create(List.of("a0"))) {
+      for (InMemoryGroup.Server server : failing.servers().values()) server.start();
       failing.group.archive.disk.directory("/restore").list();
       Directory directory = failing.group.archive.disk.directory(VOLUME);
       for (String file : directory.list()) if (file.startsWith(name)) directory.delete(file);
-      failing.change();
+      failing.writeAndCut();
       verify(failing, failing.group.points().getLast().gid());
-      failing.change();
+      failing.writeAndCut();
       List<String> steps = recover(failing);
       assertThat(steps).first().asString().startsWith("Run");
-      failing.change();
+      failing.writeAndCut();
       failing.awaitDelivery(List.of("a0"));
-      failing.source.assertRestored(failing.source.newest());
+      failing.source.assertRestored(failing.source.newestGid());
     }
   }
 
@@ -184,16 +185,16 @@ class DamagedFilesIT {
   @Test
   void aDataFileDeletedWhileInUseStillBelongsToTheVolume() throws Exception {
     Peer operator = new Peer("g", "operator", Role.OPERATOR);
-    try (FailingGroup failing = base.twin()) {
-      TwinGroup.Server storage = failing.group.storage;
-      failing.change();
+    try (FailingGroup failing = base.copy()) {
+      InMemoryGroup.Server storage = failing.group.storage;
+      failing.writeAndCut();
       storage.disk.devices().delete(FailingGroup.DEVICE);
       assertThat(new VolumeDiagnosis(failing.evidence(), RemedyContext.UNKNOWN).reportedProblems())
           .extracting(Problem::kind)
           .containsExactly(Problem.Kind.FILE_DELETED);
       storage.service.handle(operator, new Command.StopVolume("vol0"));
       storage.service.handle(operator, new Command.StartVolume("vol0"));
-      storage.die();
+      storage.kill();
       for (String name : List.of("metadata", "metadata-copy"))
         storage.disk.directory(VOLUME).delete(name);
       storage.start();
@@ -203,7 +204,7 @@ class DamagedFilesIT {
   }
 
   private static void assertAllRestored(FailingGroup failing) throws Exception {
-    failing.change();
+    failing.writeAndCut();
     failing.awaitDelivery(List.of("a0", "a1"));
     for (long gid : failing.source.history.keySet()) failing.source.assertRestored(gid);
   }
@@ -232,20 +233,21 @@ class DamagedFilesIT {
         if (FailingGroup.info(failing.server(run.to())).isEmpty())
           failing.add(failing.server(run.to()));
         String from = run.archive() == null ? "a0" : run.archive();
-        failing.done(
+        failing.runOperation(
             failing.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
       }
       case RemedyStep.StartWorkflow(io.backstay.workflow.recovery.HealWorkflow.Input run) ->
-          failing.done(
+          failing.runOperation(
               failing.server(run.archive()),
               new HealRequest(run.archive().equals("a0") ? "a1" : "a0"));
       case RemedyStep.StartWorkflow(HashBackupWorkflow.Input run) -> {
-        TwinGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
+        InMemoryGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
         var work = new Work.HashBackup(to.self.name(), to.address, 0);
         var sent =
-            (WorkResult.BackedUp) failing.done(failing.group.storage, work).result().orElseThrow();
+            (WorkResult.BackedUp)
+                failing.runOperation(failing.group.storage, work).result().orElseThrow();
         // As the workflow does, wait for the log that makes the point restorable.
-        LoggedSource.await(() ->
+        LoggedVolumeFixture.await(() ->
             FailingGroup.info(to)
                 .flatMap(Reply.VolumeInfo::newestPoint)
                 .filter(point -> point.gid() >= sent.gid())
@@ -254,14 +256,14 @@ class DamagedFilesIT {
       case RemedyStep.StartWorkflow(FullBackupWorkflow.Input run) -> {
         failing.backUp(run.archive() == null ? "a0" : run.archive());
         // The image becomes a point when its log has arrived.
-        LoggedSource.await(() -> !failing.group.points().isEmpty());
+        LoggedVolumeFixture.await(() -> !failing.group.points().isEmpty());
       }
       case RemedyStep.StartWorkflow(AddVolumeWorkflow.Input _) ->
           failing.add(failing.group.storage);
       case RemedyStep.Kick kick -> {
-        for (TwinGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
-          proxy.service.handle(TwinGroup.WORKER, new Command.Kick(kick.volume()));
-        LoggedSource.await(() -> !failing.isUnderWay());
+        for (InMemoryGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
+          proxy.service.handle(InMemoryGroup.WORKER, new Command.Kick(kick.volume()));
+        LoggedVolumeFixture.await(() -> !failing.hasUndeliveredDiffs());
       }
       default -> throw new AssertionError("not expected: " + step);
     }

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
@@ -12,8 +12,8 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.seam.Env;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -39,31 +39,31 @@ final class FailingGroup implements AutoCloseable {
   /** Diffs count as late after this time, so that tests need not wait. */
   private static final Duration LATER = Duration.ofMinutes(2);
 
-  final TwinGroup group;
-  final LoggedSource source;
+  final InMemoryGroup group;
+  final LoggedVolumeFixture source;
   private final Env clock;
   private VolumeRecord record;
   private int runs = 100;
 
   private FailingGroup(Env clock) {
     this.clock = clock;
-    this.group = new TwinGroup(clock);
-    this.source = new LoggedSource(group, BYTES);
-    for (TwinGroup.Server server : group.all()) server.buffers = BUFFERS;
+    this.group = new InMemoryGroup(clock);
+    this.source = new LoggedVolumeFixture(group, BYTES);
+    for (InMemoryGroup.Server server : group.servers()) server.buffers = BUFFERS;
   }
 
   /** Creates a group with a full backup at each of two archives. */
-  static FailingGroup make() throws Exception {
-    return make(List.of("a0", "a1"));
+  static FailingGroup create() throws Exception {
+    return create(List.of("a0", "a1"));
   }
 
   /** Creates a group with a full backup at each of these archives. */
-  static FailingGroup make(List<String> archives) throws Exception {
-    FailingGroup made = new FailingGroup(FasterTime.by(20));
-    TwinGroup group = made.group;
+  static FailingGroup create(List<String> archives) throws Exception {
+    FailingGroup made = new FailingGroup(AcceleratedEnv.withFactor(20));
+    InMemoryGroup group = made.group;
     group.storage.disk.directory("/dev").list();
     group.storage.disk.devices().create(DEVICE, BYTES).close();
-    for (TwinGroup.Server server : made.servers().values()) server.start();
+    for (InMemoryGroup.Server server : made.servers().values()) server.start();
     made.record =
         VolumeRecord.builder()
             .version(1)
@@ -74,7 +74,9 @@ final class FailingGroup implements AutoCloseable {
             .storage("s0")
             .archives(archives)
             .primary("a0")
-            .log(Optional.of(Brief.logPlan(group.ownPlace().log(), LOG_BYTES, MIB)))
+            .log(
+                Optional.of(
+                    RecordFixtures.writeLogConfig(group.defaultPaths().log(), LOG_BYTES, MIB)))
             .shipping(Optional.of(ShippingSettings.defaults(List.of("p0", "p1"))))
             .source(SourceIdentity.read(group.storage.disk.devices(), DEVICE))
             .build();
@@ -82,47 +84,47 @@ final class FailingGroup implements AutoCloseable {
     made.add(group.storage);
     made.source.fill();
     for (String archive : archives) made.backUp(archive);
-    made.change();
+    made.writeAndCut();
     made.awaitDelivery(archives);
-    group.die();
+    group.killAll();
     return made;
   }
 
   /** Another group with the same disks. */
-  FailingGroup twin() throws Exception {
-    FailingGroup twin = new FailingGroup(clock);
-    twin.record = record;
-    twin.runs = runs;
-    twin.source.model = source.model.clone();
-    twin.source.history.putAll(source.history);
-    Map<String, TwinGroup.Server> mine = servers();
-    for (Map.Entry<String, TwinGroup.Server> server : twin.servers().entrySet()) {
+  FailingGroup copy() throws Exception {
+    FailingGroup copy = new FailingGroup(clock);
+    copy.record = record;
+    copy.runs = runs;
+    copy.source.model = source.model.clone();
+    copy.source.history.putAll(source.history);
+    Map<String, InMemoryGroup.Server> mine = servers();
+    for (Map.Entry<String, InMemoryGroup.Server> server : copy.servers().entrySet()) {
       server.getValue().disk = mine.get(server.getKey()).disk.copy();
       server.getValue().start();
     }
-    return twin;
+    return copy;
   }
 
-  Map<String, TwinGroup.Server> servers() {
-    Map<String, TwinGroup.Server> servers = new TreeMap<>();
-    for (TwinGroup.Server server : group.all())
+  Map<String, InMemoryGroup.Server> servers() {
+    Map<String, InMemoryGroup.Server> servers = new TreeMap<>();
+    for (InMemoryGroup.Server server : group.servers())
       if (server != group.otherStorage) servers.put(server.self.name(), server);
     return servers;
   }
 
-  TwinGroup.Server server(String name) {
+  InMemoryGroup.Server server(String name) {
     return servers().get(name);
   }
 
-  void add(TwinGroup.Server server) throws Exception {
-    done(server, TwinGroup.add(record));
+  void add(InMemoryGroup.Server server) throws Exception {
+    runOperation(server, InMemoryGroup.addWork(record));
   }
 
   void backUp(String archive) throws Exception {
-    done(group.storage, new Work.FullBackup(archive, server(archive).address, 0));
+    runOperation(group.storage, new Work.FullBackup(archive, server(archive).address, 0));
   }
 
-  OperationReport done(TwinGroup.Server server, Work work) throws Exception {
+  OperationReport runOperation(InMemoryGroup.Server server, Work work) throws Exception {
     String operation = "run%d/%s".formatted(runs, server.self.name());
     server.start(operation, runs++, work);
     OperationReport report = server.await(operation);
@@ -131,62 +133,65 @@ final class FailingGroup implements AutoCloseable {
   }
 
   /** Makes a cut that contains a write. */
-  void change() throws Exception {
+  void writeAndCut() throws Exception {
     source.write(5);
     source.snapshot("run/change" + runs++);
   }
 
   /** Returns when a proxy has everything and the storage has released it. */
   void awaitSent() throws Exception {
-    LoggedSource.await(
-        () -> source.shipping().sent().filter(cut -> cut.gid() >= source.newest()).isPresent());
+    LoggedVolumeFixture.await(
+        () -> source.shipping().sent().filter(cut -> cut.gid() >= source.newestGid()).isPresent());
   }
 
   void awaitDelivery(Collection<String> archives) throws Exception {
     for (String archive : archives)
-      LoggedSource.await(() ->
+      LoggedVolumeFixture.await(() ->
           info(server(archive))
               .flatMap(Reply.VolumeInfo::chain)
               .flatMap(Reply.ChainInfo::latestGid)
-              .filter(gid -> gid >= source.newest())
+              .filter(gid -> gid >= source.newestGid())
               .isPresent());
   }
 
-  static Optional<Reply.VolumeInfo> info(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+  static Optional<Reply.VolumeInfo> info(InMemoryGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).find("vol0");
   }
 
   /** Whether a proxy has diffs that an archive does not have yet. */
-  boolean isUnderWay() throws Exception {
-    for (TwinGroup.Server proxy : List.of(group.proxy, group.otherProxy))
-      if (info(proxy).flatMap(Reply.VolumeInfo::spool).filter(it -> it.diffs() > 0).isPresent())
-        return true;
+  boolean hasUndeliveredDiffs() throws Exception {
+    for (InMemoryGroup.Server proxy : List.of(group.proxy, group.otherProxy))
+      if (info(proxy)
+          .flatMap(Reply.VolumeInfo::spool)
+          .filter(spool -> spool.diffs() > 0)
+          .isPresent()) return true;
     return false;
   }
 
-  void lose(TwinGroup.Server server) throws Exception {
-    if (server.service != null) server.die();
+  void lose(InMemoryGroup.Server server) throws Exception {
+    if (server.service != null) server.kill();
     server.disk = new MemoryDisk();
     server.start();
   }
 
   /** The evidence that {@code doctor} would see some time later. */
   VolumeEvidence evidence() throws Exception {
-    Map<String, Reply.Volumes> heard = new HashMap<>();
-    for (TwinGroup.Server server : servers().values())
+    Map<String, Reply.Volumes> replies = new HashMap<>();
+    for (InMemoryGroup.Server server : servers().values())
       if (server.service != null)
-        heard.put(
+        replies.put(
             server.self.name(),
-            (Reply.Volumes) server.service.handle(TwinGroup.WORKER, new Command.ListVolumes()));
+            (Reply.Volumes) server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes()));
     return new VolumeEvidence(
-            "c0", CopyCondition.HEALTHY, record, heard, Map.of(), clock.now().plus(LATER))
+            "c0", CopyCondition.HEALTHY, record, replies, Map.of(), clock.now().plus(LATER))
         .withDeviceInfo(this::ask);
   }
 
   private <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected) {
     try {
-      return Optional.of(expected.cast(group.storage.service.handle(TwinGroup.WORKER, command)));
+      return Optional.of(
+          expected.cast(group.storage.service.handle(InMemoryGroup.WORKER, command)));
     } catch (Exception e) {
       throw new AssertionError("%s was asked %s".formatted(server, command), e);
     }
@@ -194,6 +199,6 @@ final class FailingGroup implements AutoCloseable {
 
   @Override
   public void close() {
-    group.die();
+    group.killAll();
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.VolumeCopy;
@@ -21,139 +21,152 @@ enum GroupFailure {
   /** The proxies have lost diffs that the archive did not have yet. */
   ARCHIVE_LACKS_CHANGES(Kind.ARCHIVE, CopyCondition.DAMAGED) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      missChanges(failing, server, truth);
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      missChanges(failing, server, recoveryOracle);
       failing.lose(failing.group.proxy);
       failing.lose(failing.group.otherProxy);
-      truth.archives.put(server, Truth.Has.SOME);
+      recoveryOracle.archives.put(server, RecoveryOracle.PointsState.SOME);
       failing.server(server).start();
-      failing.change();
+      failing.writeAndCut();
     }
   },
   /** An unreachable proxy has changes that an archive lacks; another proxy has taken over. */
   PROXY_UNREACHABLE_WITH_CHANGES(Kind.SPOOL, CopyCondition.UNREACHABLE) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      missChanges(failing, "a1", truth);
-      failing.server(server).die();
-      truth.unreachable.add(server);
-      truth.holding.add(server);
-      truth.archives.merge(
-          "a1", Truth.Has.SOME, (one, other) -> one.compareTo(other) < 0 ? one : other);
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      missChanges(failing, "a1", recoveryOracle);
+      failing.server(server).kill();
+      recoveryOracle.unreachable.add(server);
+      recoveryOracle.holding.add(server);
+      recoveryOracle.archives.merge(
+          "a1",
+          RecoveryOracle.PointsState.SOME,
+          (has, other) -> has.compareTo(other) < 0 ? has : other);
       failing.server("a1").start();
-      failing.change();
+      failing.writeAndCut();
     }
   },
   LOG_FULL(Kind.LOG, CopyCondition.DAMAGED) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.unreachable.contains(proxy)) failing.server(proxy).die();
+        if (!recoveryOracle.unreachable.contains(proxy)) failing.server(proxy).kill();
       while (failing.source.logInfo().discarded().isEmpty()) failing.source.putRandom(0, MIB);
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.unreachable.contains(proxy)) failing.server(proxy).start();
-      truth.isLogWhole = false;
+        if (!recoveryOracle.unreachable.contains(proxy)) failing.server(proxy).start();
+      recoveryOracle.isLogWhole = false;
     }
   },
   /** The storage's disk was rolled back to an older copy, such as a VM snapshot. */
   STORAGE_OUTDATED(Kind.SOURCE, CopyCondition.OUTDATED) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      failing.group.storage.die();
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      failing.group.storage.kill();
       MemoryDisk copy = failing.group.storage.disk.copy();
       failing.group.storage.start();
-      failing.change();
-      if (truth.isProxyThere()) {
+      failing.writeAndCut();
+      if (recoveryOracle.isAnyProxyReachable()) {
         failing.awaitSent();
-        failing.awaitDelivery(truth.having(Truth.Has.ALL));
-        truth.isNewerSent = true;
+        failing.awaitDelivery(recoveryOracle.archivesIn(RecoveryOracle.PointsState.ALL));
+        recoveryOracle.isNewerSent = true;
       }
-      failing.group.storage.die();
+      failing.group.storage.kill();
       failing.group.storage.disk = copy;
       failing.group.storage.start();
       failing.source.write(5);
-      truth.isRolledBack = true;
-      truth.isLogWhole = false;
+      recoveryOracle.isRolledBack = true;
+      recoveryOracle.isLogWhole = false;
     }
   },
   STORAGE_LOST_TAIL(Kind.LOG, CopyCondition.OUTDATED) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
       failing.source.write(1);
       String state = new String(own(failing).read("log-state"), StandardCharsets.UTF_8);
       Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
       if (!tail.find()) throw new AssertionError(state);
-      failing.group.storage.die();
-      failing.group.storage.disk.sharedMemories().delete(tail.group(1));
+      failing.group.storage.kill();
+      failing.group.storage.disk.sharedMemoryStore().delete(tail.group(1));
       failing.group.storage.start();
-      truth.isTailThere = false;
+      recoveryOracle.isTailThere = false;
     }
   },
   STORAGE_LOST_METADATA(Kind.LOG, CopyCondition.LOST) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      failing.group.storage.die();
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      failing.group.storage.kill();
       for (String name : List.of("metadata", "metadata-copy")) own(failing).delete(name);
       failing.group.storage.start();
     }
   },
   DATA_GONE(Kind.SOURCE, CopyCondition.LOST) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      failing.group.storage.die();
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      failing.group.storage.kill();
       failing.group.storage.disk.devices().delete(FailingGroup.DEVICE);
       failing.group.storage.start();
-      truth.isDataThere = false;
+      recoveryOracle.isDataThere = false;
     }
   },
   DATA_BLANK(Kind.SOURCE, CopyCondition.LOST) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
-      failing.group.storage.die();
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
+      failing.group.storage.kill();
       failing.group.storage.disk.devices().delete(FailingGroup.DEVICE);
       failing.group.storage.disk.devices().create(FailingGroup.DEVICE, 2 * MIB).close();
       failing.group.storage.start();
-      truth.isDataThere = false;
+      recoveryOracle.isDataThere = false;
     }
   },
   STORAGE_UNREACHABLE(Kind.SOURCE, CopyCondition.UNREACHABLE) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) {
-      unreachable(failing, server, truth);
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle) {
+      unreachable(failing, server, recoveryOracle);
     }
   },
   ARCHIVE_LOST(Kind.ARCHIVE, CopyCondition.LOST) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
       failing.lose(failing.server(server));
-      truth.archives.put(server, Truth.Has.NOTHING);
+      recoveryOracle.archives.put(server, RecoveryOracle.PointsState.NOTHING);
     }
   },
   /** The archive knows the volume, but its first backup was interrupted. */
   ARCHIVE_INCOMPLETE(Kind.ARCHIVE, CopyCondition.INCOMPLETE) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
       failing.lose(failing.server(server));
       failing.add(failing.server(server));
-      truth.archives.put(server, Truth.Has.NOTHING);
+      recoveryOracle.archives.put(server, RecoveryOracle.PointsState.NOTHING);
     }
   },
   ARCHIVE_UNREACHABLE(Kind.ARCHIVE, CopyCondition.UNREACHABLE) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) {
-      unreachable(failing, server, truth);
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle) {
+      unreachable(failing, server, recoveryOracle);
     }
   },
   PROXY_UNREACHABLE(Kind.SPOOL, CopyCondition.UNREACHABLE) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) {
-      unreachable(failing, server, truth);
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle) {
+      unreachable(failing, server, recoveryOracle);
     }
   },
   /** The archives have all diffs of the lost proxy. */
   PROXY_LOST(Kind.SPOOL, CopyCondition.HEALTHY) {
     @Override
-    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+    void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+        throws Exception {
       failing.lose(failing.server(server));
     }
   };
@@ -166,7 +179,8 @@ enum GroupFailure {
     this.condition = condition;
   }
 
-  abstract void make(FailingGroup failing, String server, Truth truth) throws Exception;
+  abstract void inject(FailingGroup failing, String server, RecoveryOracle recoveryOracle)
+      throws Exception;
 
   VolumeCopy copy(String server) {
     return new VolumeCopy(kind, server);
@@ -177,19 +191,22 @@ enum GroupFailure {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  private static void unreachable(FailingGroup failing, String server, Truth truth) {
-    failing.server(server).die();
-    truth.unreachable.add(server);
+  private static void unreachable(
+      FailingGroup failing, String server, RecoveryOracle recoveryOracle) {
+    failing.server(server).kill();
+    recoveryOracle.unreachable.add(server);
   }
 
   /** The archive is down while the volume is written; a proxy keeps the changes for it. */
-  private static void missChanges(FailingGroup failing, String archive, Truth truth)
-      throws Exception {
-    failing.server(archive).die();
-    failing.change();
+  private static void missChanges(
+      FailingGroup failing, String archive, RecoveryOracle recoveryOracle) throws Exception {
+    failing.server(archive).kill();
+    failing.writeAndCut();
     failing.awaitSent();
     failing.awaitDelivery(
-        truth.having(Truth.Has.ALL).stream().filter(other -> !other.equals(archive)).toList());
+        recoveryOracle.archivesIn(RecoveryOracle.PointsState.ALL).stream()
+            .filter(other -> !other.equals(archive))
+            .toList());
   }
 
   private static Directory own(FailingGroup failing) {

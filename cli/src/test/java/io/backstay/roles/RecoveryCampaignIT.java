@@ -10,7 +10,7 @@ import io.backstay.diagnosis.RemedyChoice;
 import io.backstay.diagnosis.RemedySelector;
 import io.backstay.diagnosis.VolumeCopy;
 import io.backstay.diagnosis.VolumeCopy.Kind;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -44,8 +44,8 @@ class RecoveryCampaignIT {
   private static final long FOUND_WITHIN_NANOS = 20_000_000_000L;
 
   /** A failure of one server. */
-  private record Made(GroupFailure failure, String server) {
-    boolean isOf(Made other) {
+  private record InjectedFailure(GroupFailure failure, String server) {
+    boolean isOf(InjectedFailure other) {
       return server.equals(other.server);
     }
 
@@ -57,34 +57,34 @@ class RecoveryCampaignIT {
   /** How often each failure was diagnosed as each condition, and with which remedy. */
   private final Map<String, Integer> table = new ConcurrentSkipListMap<>();
 
-  private static List<Made> choose(Random random) {
-    List<Made> all = new ArrayList<>();
+  private static List<InjectedFailure> choose(Random random) {
+    List<InjectedFailure> all = new ArrayList<>();
     for (GroupFailure failure : GroupFailure.values())
       for (String server :
           switch (failure.kind) {
             case ARCHIVE -> List.of("a0", "a1");
             case SPOOL -> List.of("p0", "p1");
             default -> List.of("s0");
-          }) all.add(new Made(failure, server));
+          }) all.add(new InjectedFailure(failure, server));
     Collections.shuffle(all, random);
     int many = 1 + random.nextInt(FAILURES_MAX);
-    List<Made> chosen = new ArrayList<>();
-    for (Made one : all)
-      if (chosen.size() < many && chosen.stream().noneMatch(one::isOf)) chosen.add(one);
-    chosen.sort(Comparator.comparing(Made::failure));
+    List<InjectedFailure> chosen = new ArrayList<>();
+    for (InjectedFailure made : all)
+      if (chosen.size() < many && chosen.stream().noneMatch(made::isOf)) chosen.add(made);
+    chosen.sort(Comparator.comparing(InjectedFailure::failure));
     return chosen;
   }
 
   @Test
   void eachFailureIsFoundAndNothingIsLostUnnecessarily() throws Exception {
-    FailingGroup base = FailingGroup.make();
+    FailingGroup base = FailingGroup.create();
     List<String> wrong = new CopyOnWriteArrayList<>();
     // Most of the time is spent waiting.
     try (ExecutorService runs = Executors.newFixedThreadPool(AT_ONCE)) {
-      Sample.ofSeeds(0, SAMPLE_SIZE, ALL)
+      CaseSampler.ofSeeds(0, SAMPLE_SIZE, ALL)
           .forEach(seed ->
               runs.submit(() -> {
-                List<Made> made = choose(new Random(seed));
+                List<InjectedFailure> made = choose(new Random(seed));
                 try {
                   assertTimeoutPreemptively(RUN_MAX, () -> run(base, made));
                 } catch (AssertionError e) {
@@ -96,43 +96,54 @@ class RecoveryCampaignIT {
     assertThat(wrong).isEmpty();
   }
 
-  private void run(FailingGroup base, List<Made> made) throws Exception {
-    try (FailingGroup group = base.twin()) {
-      Truth truth = new Truth();
-      for (Made one : made) one.failure.make(group, one.server, truth);
+  private void run(FailingGroup base, List<InjectedFailure> made) throws Exception {
+    try (FailingGroup group = base.copy()) {
+      RecoveryOracle recoveryOracle = new RecoveryOracle();
+      for (InjectedFailure injected : made)
+        injected.failure.inject(group, injected.server, recoveryOracle);
       long until = System.nanoTime() + FOUND_WITHIN_NANOS;
       CopyExaminer.Result result = CopyExaminer.examine(group.evidence());
-      Map<VolumeCopy, RemedyChoice> choices = choices(result.conditions(), truth);
-      while (!isFound(made, result.conditions(), truth)) {
+      Map<VolumeCopy, RemedyChoice> choices = choices(result.conditions(), recoveryOracle);
+      while (!isFound(made, result.conditions(), recoveryOracle)) {
         assertThat(System.nanoTime()).as("found %s", result.reasons()).isLessThan(until);
         LockSupport.parkNanos(POLL_NANOS);
         result = CopyExaminer.examine(group.evidence());
-        choices = choices(result.conditions(), truth);
+        choices = choices(result.conditions(), recoveryOracle);
       }
-      for (Made one : made)
-        note(one, result.conditions().conditionOf(one.copy()), choices.get(one.copy()));
+      for (InjectedFailure injected : made)
+        note(
+            injected,
+            result.conditions().conditionOf(injected.copy()),
+            choices.get(injected.copy()));
     }
   }
 
-  private static boolean isFound(List<Made> made, CopyConditions all, Truth truth) {
+  private static boolean isFound(
+      List<InjectedFailure> made, CopyConditions all, RecoveryOracle recoveryOracle) {
     // Only later changes show that earlier ones are missing.
     boolean isLogSent =
-        truth.isProxyThere() && made.stream().noneMatch(one -> one.server.equals("s0"));
+        recoveryOracle.isAnyProxyReachable()
+            && made.stream().noneMatch(injected -> injected.server.equals("s0"));
     return made.stream()
-        .allMatch(one -> isFound(one, all.conditionOf(one.copy()), isLogSent, truth));
+        .allMatch(injected ->
+            isFound(injected, all.conditionOf(injected.copy()), isLogSent, recoveryOracle));
   }
 
-  private static boolean isFound(Made made, CopyCondition found, boolean isLogSent, Truth truth) {
-    if (found == made.failure.condition) return true;
-    return switch (made.failure) {
+  private static boolean isFound(
+      InjectedFailure injectedFailure,
+      CopyCondition found,
+      boolean isLogSent,
+      RecoveryOracle recoveryOracle) {
+    if (found == injectedFailure.failure.condition) return true;
+    return switch (injectedFailure.failure) {
       case ARCHIVE_LACKS_CHANGES -> found == CopyCondition.OUTDATED || !isLogSent;
       // Only other servers can detect this.
-      case STORAGE_OUTDATED -> found == CopyCondition.HEALTHY && !truth.isNewerKnown();
+      case STORAGE_OUTDATED -> found == CopyCondition.HEALTHY && !recoveryOracle.isNewerKnown();
       default -> false;
     };
   }
 
-  private void note(Made one, CopyCondition found, RemedyChoice choice) {
+  private void note(InjectedFailure one, CopyCondition found, RemedyChoice choice) {
     String line =
         "%-24s %-8s %-9s %s"
             .formatted(
@@ -143,13 +154,14 @@ class RecoveryCampaignIT {
     table.merge(line, 1, Integer::sum);
   }
 
-  private static Map<VolumeCopy, RemedyChoice> choices(CopyConditions all, Truth truth) {
+  private static Map<VolumeCopy, RemedyChoice> choices(
+      CopyConditions all, RecoveryOracle recoveryOracle) {
     Map<VolumeCopy, RemedyChoice> choices = new TreeMap<>();
     all.copies()
         .forEach((copy, condition) -> {
           if (condition == CopyCondition.HEALTHY || copy.kind() == Kind.RECORD) return;
           RemedyChoice choice = RemedySelector.choose(all, copy);
-          assertThat(truth.wrong(all, copy, choice)).as("found %s", all).isEmpty();
+          assertThat(recoveryOracle.checkRemedy(all, copy, choice)).as("found %s", all).isEmpty();
           choices.put(copy, choice);
         });
     return choices;

@@ -132,8 +132,8 @@ public final class RecoverableState {
     return all.stream()
         .filter(fits)
         .max(
-            Comparator.comparing(
-                    (RaftSnapshot one) -> one.unchecked().isEmpty() || isConfirmed(one, all))
+            Comparator.comparing((RaftSnapshot snapshot) ->
+                    snapshot.unchecked().isEmpty() || isConfirmed(snapshot, all))
                 .thenComparingLong(RaftSnapshot::index));
   }
 

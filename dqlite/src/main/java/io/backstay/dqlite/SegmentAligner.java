@@ -105,7 +105,7 @@ final class SegmentAligner {
         .anyMatch(entry ->
             other
                 .entryAt(entry.index())
-                .filter(same -> same.term() == entry.term() && !same.isSameAs(entry))
+                .filter(log -> log.term() == entry.term() && !log.isSameAs(entry))
                 .isPresent());
   }
 

@@ -40,7 +40,7 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
             return Optional.of(
                 new SplitCluster(
                     entry.index(),
-                    copies.stream().filter(one -> !others.contains(one)).toList(),
+                    copies.stream().filter(nodeCopy -> !others.contains(nodeCopy)).toList(),
                     others));
         }
     return Optional.empty();

@@ -1,6 +1,6 @@
 package io.backstay.dqlite;
 
-import static io.backstay.dqlite.NodeFiles.newest;
+import static io.backstay.dqlite.NodeDirectoryBuilder.newest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,11 +16,18 @@ class ClusterRebuilderTest {
 
   @Test
   void allNodesGetTheSameDataAndTheNewMembers() throws IOException {
-    NodeFiles one = new NodeFiles(directory, 1).snapshot(2, 5).closed(6, 9, 2).term(7);
-    NodeFiles two = new NodeFiles(directory, 2).closed(1, 8, 2).write("cluster.crt", new byte[3]);
+    NodeDirectoryBuilder one =
+        new NodeDirectoryBuilder(directory, 1).snapshot(2, 5).closedSegment(6, 9, 2).term(7);
+    NodeDirectoryBuilder two =
+        new NodeDirectoryBuilder(directory, 2)
+            .closedSegment(1, 8, 2)
+            .write("cluster.crt", new byte[3]);
     ClusterConfiguration wanted =
         new ClusterConfiguration(
-            List.of(NodeFiles.member(2), NodeFiles.member(4), NodeFiles.member(5)));
+            List.of(
+                NodeDirectoryBuilder.member(2),
+                NodeDirectoryBuilder.member(4),
+                NodeDirectoryBuilder.member(5)));
     Path target = directory.resolve("ready");
 
     List<ClusterRebuilder.RebuiltNode> made =
@@ -38,26 +45,32 @@ class ClusterRebuilderTest {
       assertThat(copy.damages()).isEmpty();
       RecoverableState again = RecoverableState.assemble(List.of(copy)).orElseThrow();
       assertThat(again.configuration()).isEqualTo(wanted);
-      assertThat(again.entries().get(2).readData()).isEqualTo(NodeFiles.data(8, 2));
+      assertThat(again.entries().get(2).readData()).isEqualTo(NodeDirectoryBuilder.data(8, 2));
     }
   }
 
   /** An old member that returns asks the new nodes for their votes. */
   @Test
   void noOldNodeHasANewerLog() throws IOException {
-    NodeFiles one = new NodeFiles(directory, 1).closed(1, 9, 2).term(7);
-    NodeFiles lost = new NodeFiles(directory, 2).closed(1, 9, 2).closed(10, 500, 30).term(31);
+    NodeDirectoryBuilder one =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 2).term(7);
+    NodeDirectoryBuilder lost =
+        new NodeDirectoryBuilder(directory, 2)
+            .closedSegment(1, 9, 2)
+            .closedSegment(10, 500, 30)
+            .term(31);
     assertThat(ClusterRebuilder.endPosition(newest(one)).isNewerThan(lost.read().endPosition()))
         .isTrue();
   }
 
   @Test
   void aFailureLeavesNothingBehind() throws IOException {
-    NodeFiles one = new NodeFiles(directory, 1).closed(1, 9, 2);
+    NodeDirectoryBuilder one = new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 2);
     RecoverableState recoverableState = newest(one);
     one.flip("0000000000000001-0000000000000009", 300);
     Path target = directory.resolve("ready");
-    assertThatThrownBy(() -> ClusterRebuilder.write(recoverableState, NodeFiles.cluster(3), target))
+    assertThatThrownBy(
+            () -> ClusterRebuilder.write(recoverableState, NodeDirectoryBuilder.cluster(3), target))
         .isInstanceOf(DamagedFileException.class)
         .hasMessageContaining("changed");
     assertThat(directory.toFile().list()).containsExactly("node1");

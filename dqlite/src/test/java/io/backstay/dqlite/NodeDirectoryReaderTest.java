@@ -50,14 +50,14 @@ class NodeDirectoryReaderTest {
   void eachDamagedByteOfASnapshotIsDetected() throws Exception {
     byte[] data = Files.readAllBytes(real().resolve(SNAPSHOT));
     for (int at : List.of(20, 500, 20_000, data.length - 1)) {
-      NodeFiles node = new NodeFiles(directory, at);
+      NodeDirectoryBuilder node = new NodeDirectoryBuilder(directory, at);
       node.write(SNAPSHOT, data).write(SNAPSHOT + ".meta", meta()).flip(SNAPSHOT, at);
       assertThat(kinds(node)).as("byte %d", at).containsExactly(Kind.SNAPSHOT_UNUSABLE);
     }
-    NodeFiles cut = new NodeFiles(directory, 1);
-    cut.write(SNAPSHOT, data).write(SNAPSHOT + ".meta", meta()).cut(SNAPSHOT, 30_000);
+    NodeDirectoryBuilder cut = new NodeDirectoryBuilder(directory, 1);
+    cut.write(SNAPSHOT, data).write(SNAPSHOT + ".meta", meta()).truncate(SNAPSHOT, 30_000);
     assertThat(kinds(cut)).containsExactly(Kind.SNAPSHOT_UNUSABLE);
-    NodeFiles members = new NodeFiles(directory, 2);
+    NodeDirectoryBuilder members = new NodeDirectoryBuilder(directory, 2);
     members.write(SNAPSHOT, data).write(SNAPSHOT + ".meta", meta()).flip(SNAPSHOT + ".meta", 50);
     assertThat(kinds(members)).containsExactly(Kind.SNAPSHOT_UNUSABLE);
   }
@@ -73,11 +73,12 @@ class NodeDirectoryReaderTest {
             NodeDirectoryReaderTest.class.getResourceAsStream("/dqlite/uncompressed.gz"))) {
       data = in.readAllBytes();
     }
-    NodeFiles node = new NodeFiles(directory, 1).write(SNAPSHOT + ".meta", meta());
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1).write(SNAPSHOT + ".meta", meta());
 
     assertThat(kinds(node.write(SNAPSHOT, data))).isEmpty();
     for (int length : List.of(20, 50_000, data.length - 4120, data.length + 8))
-      assertThat(kinds(node.write(SNAPSHOT, data).cut(SNAPSHOT, length)))
+      assertThat(kinds(node.write(SNAPSHOT, data).truncate(SNAPSHOT, length)))
           .as("%d bytes", length)
           .containsExactly(Kind.SNAPSHOT_UNUSABLE);
     for (int at : List.of(0, 8, 24, 32, 45, data.length - 5000, data.length - 1))
@@ -88,7 +89,8 @@ class NodeDirectoryReaderTest {
 
   @Test
   void anUnfinishedSnapshotIsNotDamage() {
-    NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).snapshot(1, 5);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 1).snapshot(1, 5);
     node.delete("snapshot-1-5-1").write("tmp-snapshot-1-8-1", new byte[5]);
     assertThat(kinds(node)).containsExactly(Kind.INTERRUPTED_WRITE);
     assertThat(node.read().isDamaged()).isFalse();
@@ -97,7 +99,11 @@ class NodeDirectoryReaderTest {
 
   @Test
   void anOpenSegmentFollowsTheClosedOnes() {
-    NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 2).open(4, 12, 2);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1)
+            .closedSegment(1, 9, 1)
+            .openSegment(3, 10, 1, 2)
+            .openSegment(4, 12, 2);
     node.write("open-5", new byte[8 << 20]);
     assertThat(node.read().damages()).isEmpty();
     assertThat(node.read().endPosition()).isEqualTo(new RaftPosition(2, 12));
@@ -109,7 +115,8 @@ class NodeDirectoryReaderTest {
    */
   @Test
   void anUnfinishedWriteIsNotDamage() {
-    NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 1).openSegment(3, 10, 1, 1);
     node.flip("open-3", 8 + 48 + 40);
     assertThat(kinds(node)).containsExactly(Kind.INTERRUPTED_WRITE);
     assertThat(node.read().endPosition()).isEqualTo(new RaftPosition(1, 10));
@@ -118,7 +125,8 @@ class NodeDirectoryReaderTest {
 
   @Test
   void damageInTheMiddleIsNotMistakenForTheEnd() {
-    NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1, 1);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 1).openSegment(3, 10, 1, 1, 1);
     node.flip("open-3", 8 + 48 + 40);
     assertThat(kinds(node)).containsExactly(Kind.LOG_ENTRIES_LOST);
     assertThat(node.read().isTailIntact()).isFalse();
@@ -126,11 +134,12 @@ class NodeDirectoryReaderTest {
 
   @Test
   void aMissingEndIsDetected() {
-    NodeFiles open = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
-    assertThat(kinds(open.cut("open-3", 90))).containsExactly(Kind.LOG_ENTRIES_LOST);
+    NodeDirectoryBuilder open =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 1).openSegment(3, 10, 1, 1);
+    assertThat(kinds(open.truncate("open-3", 90))).containsExactly(Kind.LOG_ENTRIES_LOST);
     assertThat(open.read().isTailIntact()).isFalse();
-    NodeFiles closed = new NodeFiles(directory, 2).closed(1, 9, 1);
-    assertThat(kinds(closed.cut("0000000000000001-0000000000000009", 300)))
+    NodeDirectoryBuilder closed = new NodeDirectoryBuilder(directory, 2).closedSegment(1, 9, 1);
+    assertThat(kinds(closed.truncate("0000000000000001-0000000000000009", 300)))
         .containsExactly(Kind.LOG_ENTRIES_LOST);
     assertThat(closed.read().storedIndex()).isEqualTo(9);
     assertThat(closed.read().isTailIntact()).isFalse();
@@ -139,21 +148,31 @@ class NodeDirectoryReaderTest {
   /** The library quarantines such a segment at startup, and silently loses acknowledged entries. */
   @Test
   void aNodeThatQuarantinedASegmentIsIncompleteUntilALaterLeaderRepairsIt() {
-    NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1).closedSegment(1, 9, 1).openSegment(3, 10, 1, 1);
     byte[] open = node.bytes("open-3");
     node.delete("open-3").write("corrupt-1766423792-open-3", open);
     assertThat(kinds(node)).containsExactly(Kind.LOG_ENTRIES_LOST);
     assertThat(node.read().isTailIntact()).isFalse();
-    assertThat(node.open(4, 10, 2, 2).read().isTailIntact()).isTrue();
+    assertThat(node.openSegment(4, 10, 2, 2).read().isTailIntact()).isTrue();
   }
 
   @Test
   void aGapIsDamageAfterTheSnapshotButNotBeforeIt() {
-    NodeFiles node = new NodeFiles(directory, 1).snapshot(1, 5).closed(6, 9, 1).closed(12, 15, 1);
+    NodeDirectoryBuilder node =
+        new NodeDirectoryBuilder(directory, 1)
+            .snapshot(1, 5)
+            .closedSegment(6, 9, 1)
+            .closedSegment(12, 15, 1);
     assertThat(node.read().damages())
         .singleElement()
         .satisfies(hole -> assertThat(hole.found()).contains("10 to 11"));
-    assertThat(new NodeFiles(directory, 2).closed(1, 2, 1).snapshot(1, 5).closed(6, 9, 1).read())
+    assertThat(
+            new NodeDirectoryBuilder(directory, 2)
+                .closedSegment(1, 2, 1)
+                .snapshot(1, 5)
+                .closedSegment(6, 9, 1)
+                .read())
         .satisfies(copy -> assertThat(copy.damages()).isEmpty());
   }
 
@@ -164,7 +183,7 @@ class NodeDirectoryReaderTest {
         .isInstanceOf(DamagedFileException.class);
   }
 
-  private static List<Kind> kinds(NodeFiles node) {
+  private static List<Kind> kinds(NodeDirectoryBuilder node) {
     return node.read().damages().stream().map(NodeFileDamage::kind).toList();
   }
 

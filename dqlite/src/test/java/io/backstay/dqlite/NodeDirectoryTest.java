@@ -20,8 +20,10 @@ class NodeDirectoryTest {
 
   @TempDir Path directory;
 
-  private NodeFiles node() {
-    return new NodeFiles(directory, 1).closed(1, 9, 2).write("cluster.key", new byte[3]);
+  private NodeDirectoryBuilder node() {
+    return new NodeDirectoryBuilder(directory, 1)
+        .closedSegment(1, 9, 2)
+        .write("cluster.key", new byte[3]);
   }
 
   private static NodeDirectory home(Path path) throws IOException {
@@ -29,8 +31,8 @@ class NodeDirectoryTest {
   }
 
   /** Sends a recovered directory, in parts. */
-  private RaftPosition send(NodeFiles node) throws Exception {
-    RecoverableState recoverableState = NodeFiles.newest(node);
+  private RaftPosition send(NodeDirectoryBuilder node) throws Exception {
+    RecoverableState recoverableState = NodeDirectoryBuilder.newest(node);
     Path ready = directory.resolve("ready");
     Path made =
         ClusterRebuilder.write(recoverableState, recoverableState.configuration(), ready)
@@ -51,7 +53,7 @@ class NodeDirectoryTest {
   /** After a crash, each step may be repeated. */
   @Test
   void theNewDirectoryReplacesTheOldOneWhichIsKept() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     Path key = node.directory().resolve("cluster.key");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
     RaftPosition end = send(node);
@@ -70,7 +72,7 @@ class NodeDirectoryTest {
 
   @Test
   void aNodeThatWasNotExchangedIsLeftUnchanged() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     String state = home.changeStamp();
@@ -82,10 +84,10 @@ class NodeDirectoryTest {
 
   @Test
   void aNodeThatHasRunMeanwhileKeepsItsDirectory() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     String state = home(node.directory()).changeStamp();
-    node.open(1, 10, 2);
+    node.openSegment(1, 10, 2);
     assertThatThrownBy(() -> home(node.directory()).quarantine(RUN, state, end))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("has run since");
@@ -94,7 +96,7 @@ class NodeDirectoryTest {
 
   @Test
   void anIncompleteNewDirectoryIsNotUsed() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     home.write(RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
@@ -113,7 +115,7 @@ class NodeDirectoryTest {
 
   @Test
   void theDirectoryOfARunningNodeIsRefused() {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     assertThatThrownBy(
             () -> NodeDirectory.find(node.directory(), _ -> Optional.of("process 7 (lxd)")))
         .isInstanceOf(BackstayException.class)
@@ -123,7 +125,7 @@ class NodeDirectoryTest {
   /** A program that finds no directory creates a new one. */
   @Test
   void aProgramStartedTooEarlyBlocksTheExchange() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     home.quarantine(RUN, home.changeStamp(), end);
@@ -136,7 +138,7 @@ class NodeDirectoryTest {
 
   @Test
   void aDirectoryRenamedByAnInterruptedRunIsReported() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     home.quarantine(RUN, home.changeStamp(), end);
@@ -148,7 +150,7 @@ class NodeDirectoryTest {
   /** MicroK8s uses a symbolic link, and administrators move directories to larger disks. */
   @Test
   void theDirectoryBehindALinkIsExchangedInsteadOfTheLink() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     Path link = Files.createSymbolicLink(directory.resolve("current"), Path.of("node1"));
     NodeDirectory found = NodeDirectory.find(link, _ -> Optional.empty());
     assertThat(found.path()).isEqualTo(node.directory().toRealPath());
@@ -170,7 +172,7 @@ class NodeDirectoryTest {
   /** Rule U5. */
   @Test
   void aDirectoryThatAnotherUserCouldExchangeIsRefused() throws Exception {
-    NodeFiles node = node();
+    NodeDirectoryBuilder node = node();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xrwx"));
     assertThatThrownBy(() -> NodeDirectory.find(node.directory(), _ -> Optional.empty()))
         .isInstanceOf(BackstayException.class)

@@ -55,7 +55,7 @@ class RandomClusterIT {
     List<NodeCopy> copies = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       if (random.nextInt(4) == 0) continue;
-      NodeFiles files = files(random, parent, i + 1, nodes.get(i), count);
+      NodeDirectoryBuilder files = files(random, parent, i + 1, nodes.get(i), count);
       copies.add(files.read());
     }
     Optional<RecoverableState> newest = RecoverableState.assemble(copies);
@@ -65,7 +65,9 @@ class RandomClusterIT {
     for (DqliteLogEntry entry : found.entries())
       if (entry.index() <= acknowledged.size() && entry.index() > 1) {
         long term = acknowledged.get((int) entry.index() - 1);
-        assertThat(entry.readData()).as(history).isEqualTo(NodeFiles.data(entry.index(), term));
+        assertThat(entry.readData())
+            .as(history)
+            .isEqualTo(NodeDirectoryBuilder.data(entry.index(), term));
       }
     return true;
   }
@@ -106,8 +108,9 @@ class RandomClusterIT {
   }
 
   /** The node's files. Some are damaged in a way that the node itself can detect. */
-  private static NodeFiles files(Random random, Path parent, int id, Node node, int count) {
-    NodeFiles files = new NodeFiles(parent, id).of(count).term(node.term);
+  private static NodeDirectoryBuilder files(
+      Random random, Path parent, int id, Node node, int count) {
+    NodeDirectoryBuilder files = new NodeDirectoryBuilder(parent, id).of(count).term(node.term);
     long[] terms = node.log.stream().mapToLong(Long::longValue).toArray();
     if (node.snapshot > 0) files.snapshot(terms[node.snapshot - 1], node.snapshot);
     int first = node.snapshot == 0 ? 0 : random.nextInt(node.snapshot + 1);
@@ -115,10 +118,10 @@ class RandomClusterIT {
       int end = Math.min(terms.length, first + 1 + random.nextInt(5));
       long[] part = Arrays.copyOfRange(terms, first, end);
       String name = "%016d-%016d".formatted(first + 1, end);
-      files.closed(first + 1, part);
+      files.closedSegment(first + 1, part);
       int size = files.bytes(name).length;
       switch (random.nextInt(12)) {
-        case 0 -> files.cut(name, 8 + random.nextInt(size - 8));
+        case 0 -> files.truncate(name, 8 + random.nextInt(size - 8));
         case 1 -> files.flip(name, 8 + random.nextInt(size - 8));
         case 2 -> {
           if (end < terms.length) files.delete(name);

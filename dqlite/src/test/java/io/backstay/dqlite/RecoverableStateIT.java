@@ -1,6 +1,6 @@
 package io.backstay.dqlite;
 
-import static io.backstay.dqlite.NodeFiles.newest;
+import static io.backstay.dqlite.NodeDirectoryBuilder.newest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,21 +17,21 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RecoverableStateIT {
   @TempDir Path directory;
-  private NodeFiles one;
-  private NodeFiles two;
-  private NodeFiles three;
+  private NodeDirectoryBuilder one;
+  private NodeDirectoryBuilder two;
+  private NodeDirectoryBuilder three;
 
   @BeforeEach
   void nodes() {
-    one = new NodeFiles(directory, 1);
-    two = new NodeFiles(directory, 2);
-    three = new NodeFiles(directory, 3);
+    one = new NodeDirectoryBuilder(directory, 1);
+    two = new NodeDirectoryBuilder(directory, 2);
+    three = new NodeDirectoryBuilder(directory, 3);
   }
 
   /** A leader begins its term with a new entry, and often with a new segment. */
   @Test
   void anOpenSegmentMayBeginWithANewTerm() throws IOException {
-    one.closed(1, 9, 1).open(3, 10, 2, 2);
+    one.closedSegment(1, 9, 1).openSegment(3, 10, 2, 2);
     assertThat(newest(one).position()).isEqualTo(new RaftPosition(2, 11));
     assertThat(newest(one).entries()).hasSize(11);
   }
@@ -39,8 +39,8 @@ class RecoverableStateIT {
   /** The first node lost its leadership and continued to write without a majority. */
   @Test
   void aLaterTermIsNewerThanALongerLog() throws IOException {
-    one.closed(1, 20, 1);
-    two.closed(1, 10, 1).closed(11, 12, 2);
+    one.closedSegment(1, 20, 1);
+    two.closedSegment(1, 10, 1).closedSegment(11, 12, 2);
     assertThat(newest(one, two).position()).isEqualTo(new RaftPosition(2, 12));
     assertThat(newest(one, two).newestCopies())
         .extracting(NodeCopy::directory)
@@ -50,18 +50,18 @@ class RecoverableStateIT {
   /** The third node was recovered alone; then the other two were restarted. */
   @Test
   void oldNodesThatKeptRunningAfterARecoveryAreADifferentCluster() throws Exception {
-    three.closed(1, 20, 1);
-    ClusterConfiguration alone = new ClusterConfiguration(List.of(NodeFiles.member(3)));
+    three.closedSegment(1, 20, 1);
+    ClusterConfiguration alone = new ClusterConfiguration(List.of(NodeDirectoryBuilder.member(3)));
     Path made =
         ClusterRebuilder.write(newest(three), alone, directory.resolve("ready"))
             .getFirst()
             .directory();
-    one.closed(1, 20, 1);
+    one.closedSegment(1, 20, 1);
     NodeCopy recovered = NodeDirectoryReader.read(made);
     assertThat(RecoverableState.assemble(List.of(one.read(), recovered)).orElseThrow().split())
         .isEmpty();
-    one.closed(21, 90, 5000);
-    two.closed(1, 15, 1);
+    one.closedSegment(21, 90, 5000);
+    two.closedSegment(1, 15, 1);
     RecoverableState recoverableState =
         RecoverableState.assemble(List.of(one.read(), two.read(), recovered)).orElseThrow();
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.SPLIT);
@@ -76,10 +76,10 @@ class RecoverableStateIT {
   void aLongerLogOfAnUnrelatedClusterIsNeverChosen() throws IOException {
     RaftSegmentBuilder unrelated = new RaftSegmentBuilder();
     for (int index = 11; index <= 40; index++)
-      unrelated.add(1, DqliteLogEntry.COMMAND, NodeFiles.data(index + 100, 1));
-    one.closed(1, 10, 1).write("%016d-%016d".formatted(11, 40), unrelated.toBytes());
-    two.closed(1, 20, 1);
-    three.closed(1, 20, 1);
+      unrelated.add(1, DqliteLogEntry.COMMAND, NodeDirectoryBuilder.data(index + 100, 1));
+    one.closedSegment(1, 10, 1).write("%016d-%016d".formatted(11, 40), unrelated.toBytes());
+    two.closedSegment(1, 20, 1);
+    three.closedSegment(1, 20, 1);
 
     RecoverableState recoverableState = newest(one, two, three);
 
@@ -91,8 +91,8 @@ class RecoverableStateIT {
 
   @Test
   void aMajorityOfVotersHasAllThatWasAcknowledged() throws IOException {
-    one.closed(1, 20, 1);
-    two.closed(1, 25, 1);
+    one.closedSegment(1, 20, 1);
+    two.closedSegment(1, 25, 1);
     assertThat(newest(one, two).completeness()).isEqualTo(Completeness.ALL);
     assertThat(newest(two).completeness()).isEqualTo(Completeness.UNKNOWN);
   }
@@ -100,21 +100,21 @@ class RecoverableStateIT {
   /** LXD has no info file. */
   @Test
   void aCopyWithoutInfoIsNamedByItsAddress() throws IOException {
-    one.closed(1, 20, 1).delete("info.yaml");
+    one.closedSegment(1, 20, 1).delete("info.yaml");
     assertThat(newest(one).intactVoters()).isEmpty();
-    Path named = directory.resolve(NodeFiles.member(1).address());
+    Path named = directory.resolve(NodeDirectoryBuilder.member(1).address());
     Files.move(one.directory(), named);
     RecoverableState recoverableState =
         RecoverableState.assemble(List.of(NodeDirectoryReader.read(named))).orElseThrow();
-    assertThat(recoverableState.intactVoters()).containsExactly(NodeFiles.member(1));
+    assertThat(recoverableState.intactVoters()).containsExactly(NodeDirectoryBuilder.member(1));
   }
 
   @Test
   void aCopyWithoutItsEndProvesNothing() throws IOException {
-    one.closed(1, 20, 1).cut("0000000000000001-0000000000000020", 500);
-    two.closed(1, 15, 1);
+    one.closedSegment(1, 20, 1).truncate("0000000000000001-0000000000000020", 500);
+    two.closedSegment(1, 15, 1);
     assertThat(newest(one, two).completeness()).isEqualTo(Completeness.UNKNOWN);
-    three.closed(1, 20, 1);
+    three.closedSegment(1, 20, 1);
     assertThat(newest(one, two, three).completeness()).isEqualTo(Completeness.ALL);
     assertThat(newest(one, three).intactVoters())
         .as("all that is missing in the first copy is in the other one")
@@ -123,9 +123,9 @@ class RecoverableStateIT {
 
   @Test
   void aMissingPartComesFromAnotherNode() throws IOException {
-    one.closed(1, 5, 1).closed(6, 9, 1).closed(10, 20, 1);
+    one.closedSegment(1, 5, 1).closedSegment(6, 9, 1).closedSegment(10, 20, 1);
     one.delete("0000000000000006-0000000000000009");
-    two.closed(1, 12, 1);
+    two.closedSegment(1, 12, 1);
     RecoverableState recoverableState = newest(one, two);
     assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 20));
     assertThat(recoverableState.entries()).hasSize(20);
@@ -135,7 +135,7 @@ class RecoverableStateIT {
   /** Otherwise dqlite reports "closed segment is past last snapshot" and does not start. */
   @Test
   void aSegmentPastTheLastSnapshotGetsTheSnapshotOfAnotherNode() throws IOException {
-    one.snapshot(1, 5).closed(12, 20, 1);
+    one.snapshot(1, 5).closedSegment(12, 20, 1);
     two.snapshot(1, 14);
     RecoverableState recoverableState = newest(one, two);
     assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 20));
@@ -146,7 +146,7 @@ class RecoverableStateIT {
 
   @Test
   void theLossIsReportedIfThereIsNoOtherNode() throws IOException {
-    one.of(1).snapshot(1, 5).closed(12, 20, 1);
+    one.of(1).snapshot(1, 5).closedSegment(12, 20, 1);
     RecoverableState recoverableState = newest(one);
     assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 5));
     assertThat(recoverableState.unusableCopy()).isPresent();
@@ -156,44 +156,46 @@ class RecoverableStateIT {
   /** The library itself would write entries 16 and 17 to the database as 10 and 11. */
   @Test
   void anOpenSegmentIsPutWhereItBelongs() throws IOException {
-    one.closed(1, 9, 1).closed(10, 15, 1).open(3, 16, 1, 1);
+    one.closedSegment(1, 9, 1).closedSegment(10, 15, 1).openSegment(3, 16, 1, 1);
     one.delete("0000000000000010-0000000000000015");
-    two.closed(1, 16, 1);
+    two.closedSegment(1, 16, 1);
     RecoverableState recoverableState = newest(one, two);
     assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 17));
-    assertThat(recoverableState.entries().getLast().readData()).isEqualTo(NodeFiles.data(17, 1));
+    assertThat(recoverableState.entries().getLast().readData())
+        .isEqualTo(NodeDirectoryBuilder.data(17, 1));
     assertThat(recoverableState.copies().getFirst().isDamaged()).isTrue();
   }
 
   /** The open segments of the other nodes are correct, although they contradict the first node. */
   @Test
   void onlyTheMisplacedSegmentIsMoved() throws IOException {
-    one.closed(1, 9, 1).open(3, 16, 1, 1, 1);
-    two.closed(1, 9, 1).open(3, 10, 1, 1, 1, 1, 1, 1, 1);
+    one.closedSegment(1, 9, 1).openSegment(3, 16, 1, 1, 1);
+    two.closedSegment(1, 9, 1).openSegment(3, 10, 1, 1, 1, 1, 1, 1, 1);
     for (RecoverableState recoverableState : List.of(newest(one, two), newest(two, one))) {
       assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 18));
-      assertThat(recoverableState.entries().get(9).readData()).isEqualTo(NodeFiles.data(10, 1));
+      assertThat(recoverableState.entries().get(9).readData())
+          .isEqualTo(NodeDirectoryBuilder.data(10, 1));
       assertThat(recoverableState.completeness()).isEqualTo(Completeness.ALL);
     }
-    one.open(3, 30, 1, 1, 1);
-    three.closed(1, 9, 1).open(3, 10, 1, 1, 1, 1);
+    one.openSegment(3, 30, 1, 1, 1);
+    three.closedSegment(1, 9, 1).openSegment(3, 10, 1, 1, 1, 1);
     assertThat(newest(one, two, three).position()).isEqualTo(new RaftPosition(1, 16));
     assertThat(newest(one, two, three).completeness()).isEqualTo(Completeness.ALL);
   }
 
   @Test
   void oneCopyAloneProvesNothingAboutItsEnd() throws IOException {
-    one.of(1).closed(1, 9, 1).open(1, 10, 1, 1).write("open-2", new byte[8 << 20]);
+    one.of(1).closedSegment(1, 9, 1).openSegment(1, 10, 1, 1).write("open-2", new byte[8 << 20]);
     assertThat(newest(one).completeness()).isEqualTo(Completeness.UNCONFIRMED);
 
-    one.cut("open-1", 0);
+    one.truncate("open-1", 0);
     assertThat(newest(one).completeness()).isEqualTo(Completeness.UNKNOWN);
     assertThat(one.read().isDamaged()).isTrue();
   }
 
   @Test
   void quarantinedEntriesAreUsedUnlessOtherChangesReplacedThem() throws IOException {
-    one.of(1).closed(1, 9, 1).closed(10, 15, 1).open(1, 16, 1, 1);
+    one.of(1).closedSegment(1, 9, 1).closedSegment(10, 15, 1).openSegment(1, 16, 1, 1);
     one.quarantine(100, "0000000000000010-0000000000000015").quarantine(101, "open-1");
     assertThat(newest(one).entries()).hasSize(17);
     assertThat(newest(one).completeness()).isEqualTo(Completeness.UNCONFIRMED);
@@ -201,17 +203,18 @@ class RecoverableStateIT {
     one.write(
         "0000000000000010-0000000000000010",
         new RaftSegmentBuilder().add(2, DqliteLogEntry.BARRIER, new byte[8]).toBytes());
-    assertThat(newest(one).entries().getLast().readData()).isEqualTo(NodeFiles.data(17, 1));
+    assertThat(newest(one).entries().getLast().readData())
+        .isEqualTo(NodeDirectoryBuilder.data(17, 1));
 
-    one.open(1, 11, 2);
+    one.openSegment(1, 11, 2);
     assertThat(newest(one).position()).isEqualTo(new RaftPosition(2, 11));
     assertThat(newest(one).completeness()).isEqualTo(Completeness.INCOMPLETE);
   }
 
   @Test
   void aQuarantinedOpenSegmentIsPlacedByAnotherCopy() throws IOException {
-    one.closed(1, 9, 1).open(1, 10, 1, 1, 1).quarantine(100, "open-1");
-    two.closed(1, 10, 1);
+    one.closedSegment(1, 9, 1).openSegment(1, 10, 1, 1, 1).quarantine(100, "open-1");
+    two.closedSegment(1, 10, 1);
 
     assertThat(newest(one).position()).isEqualTo(new RaftPosition(1, 9));
     assertThat(newest(one, two).position()).isEqualTo(new RaftPosition(1, 12));
@@ -222,20 +225,21 @@ class RecoverableStateIT {
   @ValueSource(ints = {10, 40})
   void copiesThatAreDamagedInDifferentPlacesCompleteEachOther(int byteOfBatch) throws IOException {
     String name = "0000000000000002-0000000000000020";
-    one.closed(1, 1, 1).closed(2, 20, 1).flip(name, 8 + 48 * 3 + byteOfBatch);
-    two.closed(1, 1, 1).closed(2, 20, 1).flip(name, 8 + 48 * 9 + byteOfBatch);
+    one.closedSegment(1, 1, 1).closedSegment(2, 20, 1).flip(name, 8 + 48 * 3 + byteOfBatch);
+    two.closedSegment(1, 1, 1).closedSegment(2, 20, 1).flip(name, 8 + 48 * 9 + byteOfBatch);
 
     RecoverableState recoverableState = newest(one, two);
 
     assertThat(recoverableState.entries()).hasSize(20);
     for (DqliteLogEntry entry : recoverableState.entries().subList(1, 20))
-      assertThat(entry.readData()).isEqualTo(NodeFiles.data(entry.index(), 1));
+      assertThat(entry.readData()).isEqualTo(NodeDirectoryBuilder.data(entry.index(), 1));
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.ALL);
   }
 
   @Test
   void aSnapshotThatAnotherNodeConfirmsIsPreferred() throws IOException {
-    for (NodeFiles node : List.of(one, two, three)) node.snapshot(1, 5).closed(6, 9, 1);
+    for (NodeDirectoryBuilder node : List.of(one, two, three))
+      node.snapshot(1, 5).closedSegment(6, 9, 1);
     byte[] sound = two.bytes("snapshot-1-5-1");
     one.flip("snapshot-1-5-1", 60);
 
@@ -246,8 +250,8 @@ class RecoverableStateIT {
 
   @Test
   void anOpenSegmentWhosePlaceIsUnknownIsNotUsed() throws IOException {
-    one.closed(1, 9, 1).open(3, 30, 1, 1);
-    two.closed(1, 16, 1);
+    one.closedSegment(1, 9, 1).openSegment(3, 30, 1, 1);
+    two.closedSegment(1, 16, 1);
     RecoverableState recoverableState = newest(one, two);
     assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 16));
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.UNKNOWN);

@@ -9,7 +9,7 @@ import io.backstay.client.console.TokenCodec;
 import io.backstay.client.server.ServerClient;
 import io.backstay.client.status.HostInfo;
 import io.backstay.client.status.HostReport;
-import io.backstay.gateway.Gateways.Got;
+import io.backstay.gateway.GatewayFixture.HttpResult;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.model.AccessToken;
@@ -66,11 +66,11 @@ import org.junit.jupiter.api.io.TempDir;
 class GatewayIT {
   private static final String JSON = "Content-Type: application/json";
 
-  private Gateways group;
+  private GatewayFixture group;
 
   @BeforeEach
   void start(@TempDir Path directory) throws Exception {
-    group = new Gateways(directory);
+    group = new GatewayFixture(directory);
   }
 
   @AfterEach
@@ -78,24 +78,24 @@ class GatewayIT {
     group.close();
   }
 
-  private static ConsoleClient.TokenRequest pass(String volumes, Right... rights) {
+  private static ConsoleClient.TokenRequest tokenRequest(String volumes, Right... rights) {
     return new ConsoleClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty());
   }
 
   private String link() throws Exception {
     return group
         .console()
-        .issueLink(pass("*", Right.values()), List.of())
+        .issueLink(tokenRequest("*", Right.values()), List.of())
         .value()
         .url()
         .split("#")[1];
   }
 
   private String token(String volumes, Right... rights) throws Exception {
-    return group.console().issueToken(pass(volumes, rights)).token();
+    return group.console().issueToken(tokenRequest(volumes, rights)).token();
   }
 
-  private Got exchange(String gateway, String link) throws IOException {
+  private HttpResult exchange(String gateway, String link) throws IOException {
     return group.send(gateway, "POST /api/v1/session", "{\"link\":\"%s\"}".formatted(link), JSON);
   }
 
@@ -103,7 +103,8 @@ class GatewayIT {
     return exchange(gateway, link()).json().path("token").asText();
   }
 
-  private Got get(String gateway, String path, String token, String... headers) throws IOException {
+  private HttpResult get(String gateway, String path, String token, String... headers)
+      throws IOException {
     return group.send(
         gateway,
         "GET " + path,
@@ -112,7 +113,7 @@ class GatewayIT {
             .toArray(String[]::new));
   }
 
-  private Got session(String gateway, String token) throws IOException {
+  private HttpResult session(String gateway, String token) throws IOException {
     return get(gateway, "/api/v1/session", token);
   }
 
@@ -173,7 +174,7 @@ class GatewayIT {
   }
 
   @Test
-  void strangersWaitInAShortQueueThatSignedInUsersPass() throws Exception {
+  void unauthenticatedClientsWaitInAShortQueueThatSignedInUsersBypass() throws Exception {
     String known = signIn("g0");
     String unknown = token("*", Right.SEE);
     CountDownLatch isChecking = new CountDownLatch(1);
@@ -185,7 +186,7 @@ class GatewayIT {
           released.join();
         };
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      CompletionService<Got> answers = new ExecutorCompletionService<>(threads);
+      CompletionService<HttpResult> answers = new ExecutorCompletionService<>(threads);
       try {
         answers.submit(() -> session("g0", unknown));
         isChecking.await();
@@ -213,12 +214,19 @@ class GatewayIT {
   }
 
   @Test
-  void onlyACurrentOperatorCanSignAPass() throws Exception {
+  void onlyACurrentOperatorCanSignAToken() throws Exception {
     String token = token("*", Right.SEE);
     SignedContent real = TokenCodec.BearerToken.parse(token).signedToken();
-    AccessToken pass = Cbor.read(real.content().toArray(), AccessToken.class);
+    AccessToken accessToken = Cbor.read(real.content().toArray(), AccessToken.class);
     byte[] renamed =
-        Cbor.write(new AccessToken(pass.id(), "eve", pass.use(), "*", pass.issued(), pass.until()));
+        Cbor.write(
+            new AccessToken(
+                accessToken.id(),
+                "eve",
+                accessToken.use(),
+                "*",
+                accessToken.issued(),
+                accessToken.until()));
     List<SignedContent> forged =
         List.of(
             new SignedContent(Bytes.of(renamed), real.signature(), real.certificate()),
@@ -227,10 +235,11 @@ class GatewayIT {
                 .signer()
                 .sign(Cbor.write(new OperatorList("g", 1, new TreeMap<>(), new TreeSet<>()))));
 
-    for (SignedContent one : forged) {
-      assertThat(session("g0", new TokenCodec.BearerToken(one, Optional.empty()).encode()).error())
+    for (SignedContent content : forged) {
+      assertThat(
+              session("g0", new TokenCodec.BearerToken(content, Optional.empty()).encode()).error())
           .isEqualTo("401 the token is not valid");
-      assertThat(group.call("c0", new Command.RegisterToken(one)))
+      assertThat(group.call("c0", new Command.RegisterToken(content)))
           .isInstanceOf(Reply.Refused.class);
     }
     for (String garbage : List.of("x", "bkt1.a.b", "bkt1.!.!.!", token.substring(0, 200), link()))
@@ -243,32 +252,32 @@ class GatewayIT {
   }
 
   @Test
-  void aPassIsNotAcceptedAsAnyOtherPermission() throws Exception {
-    SignedContent pass = TokenCodec.BearerToken.parse(token("*", Right.SEE)).signedToken();
+  void aTokenIsNotAcceptedAsAnyOtherPermission() throws Exception {
+    SignedContent accessToken = TokenCodec.BearerToken.parse(token("*", Right.SEE)).signedToken();
 
     for (Class<?> type :
         List.of(Grant.class, PathPermission.class, SharedRetention.class, OperatorList.class))
-      assertThatThrownBy(() -> Cbor.read(pass.content().toArray(), type))
+      assertThatThrownBy(() -> Cbor.read(accessToken.content().toArray(), type))
           .isInstanceOf(MalformedFrameException.class);
   }
 
   @Test
   void eachRightEndsAtItsOwnLimit() throws Exception {
     String token = signIn("g0");
-    AccessToken pass = group.console().listTokens().getFirst();
+    AccessToken accessToken = group.console().listTokens().getFirst();
 
-    assertThat(pass.until())
+    assertThat(accessToken.until())
         .allSatisfy((right, end) ->
-            assertThat(Duration.between(pass.issued(), end).plusSeconds(1).toHours())
+            assertThat(Duration.between(accessToken.issued(), end).plusSeconds(1).toHours())
                 .isEqualTo(Map.of(Right.SEE, 720L, Right.RUN, 12L, Right.FILES, 1L).get(right)));
     assertThatThrownBy(() ->
             new AccessToken(
-                pass.id(),
+                accessToken.id(),
                 "eve",
-                pass.use(),
+                accessToken.use(),
                 "*",
-                pass.issued(),
-                Map.of(Right.FILES, pass.expiry())))
+                accessToken.issued(),
+                Map.of(Right.FILES, accessToken.expiry())))
         .hasMessageContaining("lasts too long");
     group.later = Duration.ofDays(29);
     assertThat(session("g0", token).status()).isEqualTo(200);
@@ -324,9 +333,9 @@ class GatewayIT {
   }
 
   @Test
-  void signingOutAndRevokingEndAPassAtAllGateways() throws Exception {
+  void signingOutAndRevokingEndATokenAtAllGateways() throws Exception {
     String signedOut = signIn("g0");
-    ConsoleClient.IssuedToken revoked = group.console().issueToken(pass("*", Right.SEE));
+    ConsoleClient.IssuedToken revoked = group.console().issueToken(tokenRequest("*", Right.SEE));
     String kept = signIn("g0");
 
     assertThat(
@@ -356,21 +365,21 @@ class GatewayIT {
   }
 
   @Test
-  void removingAGatewayRevokesAllPasses() throws Exception {
-    AccessToken before = group.console().issueToken(pass("*", Right.SEE)).claims();
+  void removingAGatewayRevokesAllTokens() throws Exception {
+    AccessToken before = group.console().issueToken(tokenRequest("*", Right.SEE)).claims();
 
     group.send("c0", new Command.RemoveServer("g0"));
     group.later = Duration.ofSeconds(1);
-    AccessToken after = group.console().issueToken(pass("*", Right.SEE)).claims();
+    AccessToken after = group.console().issueToken(tokenRequest("*", Right.SEE)).claims();
 
     assertThat(group.catalog().revocations().isRevoked(before)).isTrue();
     assertThat(group.console().listTokens()).containsExactly(after);
   }
 
   @Test
-  void tooManyRevocationsNeverBringAPassBack() {
+  void tooManyRevocationsNeverBringATokenBack() {
     Instant start = Instant.parse("2027-01-01T00:00:00Z");
-    List<AccessToken> passes =
+    List<AccessToken> tokens =
         IntStream.range(0, 3 * RevocationList.TOKENS_MAX)
             .mapToObj(i ->
                 new AccessToken(
@@ -382,13 +391,13 @@ class GatewayIT {
                     Map.of(Right.SEE, start.plus(Duration.ofDays(1)))))
             .toList();
     RevocationList all = RevocationList.NONE;
-    for (AccessToken token : passes)
+    for (AccessToken token : tokens)
       all =
           all.withRevoked(
               new RevocationList.RevokedToken(token.id(), token.issued(), token.expiry()), start);
 
     assertThat(all.tokens()).hasSize(RevocationList.TOKENS_MAX);
-    assertThat(passes).allMatch(all::isRevoked);
+    assertThat(tokens).allMatch(all::isRevoked);
   }
 
   @Test
@@ -398,8 +407,8 @@ class GatewayIT {
     String type = "Content-Type: application/x-www-form-urlencoded";
     String navigate = "Sec-Fetch-Mode: navigate";
 
-    Got own = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: same-origin");
-    Got foreign = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: cross-site");
+    HttpResult own = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: same-origin");
+    HttpResult foreign = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: cross-site");
 
     assertThat(own.status()).isEqualTo(303);
     assertThat(own.head()).contains("Location: /#/refused?message=the+pass+does+not+include");
@@ -426,7 +435,7 @@ class GatewayIT {
       assertThat(get("g0", path, token, from).error())
           .as(from)
           .isEqualTo("403 other web pages may not use the API");
-    Got own =
+    HttpResult own =
         get("g0", path, token, "Host: backup.example.org", "Origin: https://backup.example.org");
     assertThat(own.status()).isEqualTo(200);
     assertThat(own.head())
@@ -439,7 +448,7 @@ class GatewayIT {
   void badRequestsGetAnErrorThatDoesNotQuoteThem() throws Exception {
     String token = token("*", Right.SEE);
     String secret = "s3cret";
-    List<Got> answers =
+    List<HttpResult> answers =
         List.of(
             group.send("g0", "POST /api/v1/session", "{\"link\": " + secret, JSON),
             group.send("g0", "POST /api/v1/session", secret.repeat(6000), JSON),
@@ -452,13 +461,13 @@ class GatewayIT {
             get("g0", "/api/v1/status?a=%ff" + secret, token));
 
     assertThat(answers)
-        .extracting(Got::status)
+        .extracting(HttpResult::status)
         .containsExactly(400, 413, 431, 400, 400, 404, 405, 400, 400);
     assertThat(answers)
-        .allSatisfy(got -> {
-          assertThat(got.json().at("/error/message").asText()).isNotBlank();
-          assertThat(got.body()).doesNotContain(secret);
-          assertThat(got.head()).contains("Content-Security-Policy");
+        .allSatisfy(httpResult -> {
+          assertThat(httpResult.json().at("/error/message").asText()).isNotBlank();
+          assertThat(httpResult.body()).doesNotContain(secret);
+          assertThat(httpResult.head()).contains("Content-Security-Policy");
         });
   }
 
@@ -516,7 +525,7 @@ class GatewayIT {
 
   @Test
   void healthStaysOkWhileServersFailButTheDeepCheckDoesNot() throws Exception {
-    Got deep = get("g0", "/health?deep=true", token("*", Right.SEE));
+    HttpResult deep = get("g0", "/health?deep=true", token("*", Right.SEE));
 
     assertThat(group.send("g0", "GET /health", "").status()).isEqualTo(200);
     assertThat(group.send("g0", "GET /health?deep=true", "").status()).isEqualTo(401);
@@ -572,16 +581,16 @@ class GatewayIT {
   void aMalformedReportDoesNotStopTheSurveys() throws Exception {
     report("a0", Role.ARCHIVE, "h2", "/not\0a path");
     Instant reported = Instant.now();
-    String token = group.console().issueToken(pass("*", Right.SEE)).token();
+    String token = group.console().issueToken(tokenRequest("*", Right.SEE)).token();
 
     Await.until("a new survey", () -> surveyed(token).isAfter(reported));
   }
 
   private Instant surveyed(String token) {
     try {
-      Gateways.Got got =
+      GatewayFixture.HttpResult httpResult =
           group.send("g0", "GET /api/v1/overview", "", "Authorization: Bearer " + token);
-      return Instant.parse(got.json().path("time").asText());
+      return Instant.parse(httpResult.json().path("time").asText());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

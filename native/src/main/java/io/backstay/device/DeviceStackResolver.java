@@ -137,7 +137,7 @@ final class DeviceStackResolver {
     if (!Files.exists(sys)) return Optional.empty();
     Path real = sys.toRealPath();
     List<Path> above = new ArrayList<>(list(real.resolve("holders")));
-    for (Path one : list(real)) if (Files.exists(one.resolve("partition"))) above.add(one);
+    for (Path path : list(real)) if (Files.exists(path.resolve("partition"))) above.add(path);
     for (Path holder : above) {
       Optional<String> found = userOf(text(holder.resolve("dev")));
       if (found.isPresent())

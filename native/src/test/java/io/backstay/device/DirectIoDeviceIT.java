@@ -28,7 +28,7 @@ class DirectIoDeviceIT {
   private static final int MIB = 1 << 20;
 
   @Nested
-  class PastThePageCache extends BlockDeviceContract {
+  class BypassingThePageCache extends BlockDeviceContract {
     @TempDir private Path directory;
 
     @Override
@@ -85,7 +85,7 @@ class DirectIoDeviceIT {
 
     @Override
     protected BlockDevice create(long sizeBytes) throws IOException {
-      loop = LoopDevice.over(directory.resolve("backing"), sizeBytes);
+      loop = LoopDevice.attach(directory.resolve("backing"), sizeBytes);
       assumeThat(loop).as("there is a loop device").isPresent();
       return reopen();
     }
@@ -98,7 +98,7 @@ class DirectIoDeviceIT {
     @Override
     protected void grow(long sizeBytes) throws IOException {
       lengthen(directory.resolve("backing"), sizeBytes);
-      loop.orElseThrow().adoptSize();
+      loop.orElseThrow().refreshCapacity();
     }
 
     @Override
@@ -144,7 +144,7 @@ class DirectIoDeviceIT {
 
   @Test
   void aFullDiskIsADistinctError(@TempDir Path directory) throws IOException {
-    Optional<LoopDevice> loop = LoopDevice.over(directory.resolve("backing"), 8 * MIB);
+    Optional<LoopDevice> loop = LoopDevice.attach(directory.resolve("backing"), 8 * MIB);
     assumeThat(loop).as("there is a loop device").isPresent();
     Path mounted = Files.createDirectory(directory.resolve("mounted"));
     try (LoopDevice device = loop.get()) {

@@ -46,7 +46,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
 
   @Override
   protected Optional<String> blockDevice() throws IOException {
-    loop = LoopDevice.over(directory.resolve("backing"), 8 << 20);
+    loop = LoopDevice.attach(directory.resolve("backing"), 8 << 20);
     return loop.map(LoopDevice::path);
   }
 
@@ -59,7 +59,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
 
   @Override
   protected Closeable writer(String path) throws IOException {
-    return OtherProcess.writing(path);
+    return ExternalWriter.start(path);
   }
 
   @AfterEach
@@ -187,7 +187,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
   @Test
   void freezingWorksOnXfs(@TempDir Path place) throws IOException {
     Prerequisites.requirePrograms("mkfs.xfs");
-    Optional<LoopDevice> disk = LoopDevice.over(place.resolve("disk"), 512L << 20);
+    Optional<LoopDevice> disk = LoopDevice.attach(place.resolve("disk"), 512L << 20);
     assumeThat(disk).isPresent();
     Path mounted = Files.createDirectory(place.resolve("mounted"));
     try (LoopDevice device = disk.get()) {
@@ -220,7 +220,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
   @Test
   void theWritingProcessIsNamed() throws IOException {
     devices().create(path("disk"), 4096).close();
-    try (OtherProcess other = OtherProcess.writing(path("disk"))) {
+    try (ExternalWriter other = ExternalWriter.start(path("disk"))) {
       assertThatThrownBy(
               () -> devices().openExclusive(path("disk"), DeviceProvider.CacheMode.DIRECT))
           .hasMessageContaining("process %d (sh)".formatted(other.pid()));
@@ -232,7 +232,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
   void aBlockDeviceThatAnotherProcessWritesIsInUse() throws IOException {
     Optional<String> path = blockDevice();
     assumeThat(path).isPresent();
-    try (OtherProcess other = OtherProcess.writing(path.get())) {
+    try (ExternalWriter other = ExternalWriter.start(path.get())) {
       assertThatThrownBy(() -> devices().openExclusive(path.get(), DeviceProvider.CacheMode.DIRECT))
           .isInstanceOf(InUseException.class)
           .hasMessageContaining("process " + other.pid());

@@ -32,7 +32,7 @@ class LinuxFileIT {
 
   @Test
   void theSectorSizeOfALoopDeviceIs512() throws IOException {
-    Optional<LoopDevice> loop = LoopDevice.over(directory.resolve("backing"), 1 << 20);
+    Optional<LoopDevice> loop = LoopDevice.attach(directory.resolve("backing"), 1 << 20);
     assumeThat(loop).isPresent();
     try (LoopDevice device = loop.get();
         LinuxFile file = LinuxFile.open(device.path(), Syscalls.O_RDONLY)) {

@@ -25,10 +25,10 @@ class LinuxPoolMountsIT {
 
   private final LinuxPoolMounts mounts = new LinuxPoolMounts(new ProgramRunner(""));
 
-  private void assertRefused(String path, List<String> others, String why) {
+  private void assertRefused(String path, List<String> others, String reason) {
     assertThatThrownBy(() -> mounts.requireBlank(path, others))
         .isInstanceOf(UnusablePathException.class)
-        .hasMessageContainingAll(path, why);
+        .hasMessageContainingAll(path, reason);
   }
 
   @Test
@@ -88,7 +88,7 @@ class LinuxPoolMountsIT {
   void aSecondMountOrALinkIsTheSameDisk() throws IOException {
     String path = disks.mount(1, 1).getFirst();
     String link = Files.createSymbolicLink(directory.resolve("link"), Path.of(path)).toString();
-    assertRefused(path, List.of(TmpfsDisks.hidden(path)), "would fail together");
+    assertRefused(path, List.of(TmpfsDisks.hiddenPath(path)), "would fail together");
     assertRefused(link, List.of(path), "would fail together");
   }
 
@@ -104,7 +104,7 @@ class LinuxPoolMountsIT {
     assertThatThrownBy(() -> mounts.create(path)).isInstanceOf(UnusablePathException.class);
     assertThat(Path.of(path)).isEmptyDirectory();
 
-    disks.putBack(path);
+    disks.reinsert(path);
     assertThat(mounts.open(path).orElseThrow().list()).containsExactly("label");
   }
 

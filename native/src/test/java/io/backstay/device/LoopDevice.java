@@ -15,9 +15,9 @@ final class LoopDevice implements AutoCloseable {
   }
 
   /** Empty, with a message, if there is no loop device. */
-  static Optional<LoopDevice> over(Path file, long sizeBytes) throws IOException {
+  static Optional<LoopDevice> attach(Path file, long sizeBytes) throws IOException {
     if (!Files.exists(Path.of("/dev/loop-control")) || !isRoot()) {
-      say("needs root and /dev/loop-control");
+      printSkipped("needs root and /dev/loop-control");
       return Optional.empty();
     }
     try (var channel =
@@ -29,7 +29,7 @@ final class LoopDevice implements AutoCloseable {
     }
     Result result = run("losetup", "--find", "--show", file.toString());
     if (result.status() == 0) return Optional.of(new LoopDevice(result.output()));
-    say("losetup: " + result.output());
+    printSkipped("losetup: " + result.output());
     return Optional.empty();
   }
 
@@ -38,7 +38,7 @@ final class LoopDevice implements AutoCloseable {
   }
 
   /** Call this after the backing file has grown. */
-  void adoptSize() throws IOException {
+  void refreshCapacity() throws IOException {
     Result result = run("losetup", "--set-capacity", path);
     if (result.status() != 0) throw new IOException("losetup: " + result.output());
   }
@@ -71,7 +71,7 @@ final class LoopDevice implements AutoCloseable {
     return (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid") == 0;
   }
 
-  static void say(String why) {
-    System.err.println("SKIPPED: tests with real block devices: " + why);
+  static void printSkipped(String reason) {
+    System.err.println("SKIPPED: tests with real block devices: " + reason);
   }
 }

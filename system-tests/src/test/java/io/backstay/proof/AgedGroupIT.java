@@ -66,7 +66,7 @@ class AgedGroupIT {
         "1h");
     group.runChecked("down", "--yes");
     aged = new AgedVolume(points, sizeBytes, Env.system().now());
-    Age.generate(group.directory(), VOLUME, aged);
+    AgedVolumeGenerator.generate(group.directory(), VOLUME, aged);
     group = launch();
     archive = group.pid("a0");
     Await.slowlyUntil(
@@ -86,7 +86,7 @@ class AgedGroupIT {
   }
 
   private LiveGroup launch(String... options) throws Exception {
-    return LiveGroup.launched(directory.resolve("group"), variables, options);
+    return LiveGroup.create(directory.resolve("group"), variables, options);
   }
 
   /**
@@ -119,7 +119,8 @@ class AgedGroupIT {
     awaitProtected();
     long round = aged.lastGid();
     List<Long> cuts = new ArrayList<>();
-    Age.write(group, VOLUME, aged, new long[] {1, round}, (_, gid) -> cuts.add(gid));
+    AgedVolumeGenerator.write(
+        group, VOLUME, aged, new long[] {1, round}, (_, gid) -> cuts.add(gid));
     Await.until("the point", () -> gids("--last", "1").contains(cuts.getLast()));
     DiffSidecar real = sidecar(cuts.getLast());
     DiffSidecar generated = sidecar(round);
@@ -213,7 +214,7 @@ class AgedGroupIT {
           file.toString(),
           "--passphrase-file",
           passphrase.toString());
-      Age.compare(file, gid);
+      AgedVolumeGenerator.compare(file, gid);
       Files.delete(file);
     }
   }
@@ -231,12 +232,12 @@ class AgedGroupIT {
   }
 
   private void recoverLostVolume() throws Exception {
-    Path data = Age.data(group.directory(), VOLUME);
+    Path data = AgedVolumeGenerator.data(group.directory(), VOLUME);
     group.runChecked("volume", "stop", VOLUME, "--yes");
     Files.delete(data);
     group.killAndAwaitNext("s0");
     group.runChecked("recover", "run", "--yes");
-    Age.compare(data, aged.lastGid());
+    AgedVolumeGenerator.compare(data, aged.lastGid());
   }
 
   private void assertArchiveDidNotCrash() {
@@ -244,14 +245,14 @@ class AgedGroupIT {
   }
 
   private List<Long> gids(String... options) {
-    JsonNode points = group.runChecked(words(List.of("point", "list", VOLUME), options));
+    JsonNode points = group.runChecked(arguments(List.of("point", "list", VOLUME), options));
     return points.valueStream().map(point -> point.path("gid").asLong()).toList();
   }
 
   private void assertRestored(long gid, String... which) throws IOException {
     Path file = directory.resolve("restored-" + gid + ".img");
-    group.runChecked(words(List.of("restore", VOLUME, "--to", file.toString()), which));
-    Age.compare(file, gid);
+    group.runChecked(arguments(List.of("restore", VOLUME, "--to", file.toString()), which));
+    AgedVolumeGenerator.compare(file, gid);
     Files.delete(file);
   }
 
@@ -263,11 +264,11 @@ class AgedGroupIT {
             .inheritIO()
             .start();
     assertThat(copy.waitFor()).isZero();
-    Age.compare(file, gid);
+    AgedVolumeGenerator.compare(file, gid);
     group.runChecked("export", "close", VOLUME, export.path("name").asText());
   }
 
-  private static String[] words(List<String> first, String... more) {
+  private static String[] arguments(List<String> first, String... more) {
     return Stream.concat(first.stream(), Stream.of(more)).toArray(String[]::new);
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.seam.Env;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,7 +47,7 @@ class AnyHostDiesIT {
   private static final List<String> ALL = List.of("h1", "h2", "h3", DATA);
   private static final String INSTALL =
       "apt-get install --yes --no-install-recommends /backstay.deb";
-  private static final String PASS = "echo 'a long passphrase' >pass";
+  private static final String WRITE_PASSPHRASE = "echo 'a long passphrase' >pass";
   private static final String NOTIFIED = "/var/lib/backstay/told";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(5);
 
@@ -60,7 +60,7 @@ class AnyHostDiesIT {
   private HostVolume written;
   private int trials;
 
-  private interface Part {
+  private interface Phase {
     void run() throws IOException, InterruptedException;
   }
 
@@ -76,18 +76,18 @@ class AnyHostDiesIT {
   void install(@TempDir Path scratch) throws Exception {
     hosts = RealHosts.fresh(scratch, ALL.toArray(String[]::new));
     hosts.trainPackage();
-    hosts.givePackage(ALL.toArray(String[]::new));
+    hosts.copyPackage(ALL.toArray(String[]::new));
     on(
         "h1",
         INSTALL,
         "backstay up --gateways 0 --address h1",
-        PASS,
+        WRITE_PASSPHRASE,
         "backstay kit write kit --passphrase-file pass");
     join("h2", "--archives 0 --workers 1");
     join("h3", "--archives 0 --workers 1");
     join(DATA, "--storages 1 --proxies 1 --archives 1");
     on("h1", "backstay group operator add alice --to /alice", "tar -C / -cf /keys alice");
-    Files.copy(hosts.at("h1", "/keys"), hosts.at(DATA, "/keys"));
+    Files.copy(hosts.pathOn("h1", "/keys"), hosts.pathOn(DATA, "/keys"));
     on(DATA, "tar -C / -xf /keys");
     written = HostVolume.add(hosts, "written", DATA, "s1", "a1");
     for (String volume : List.of("still", "changed", "cancelled", "scheduled")) {
@@ -128,7 +128,10 @@ class AnyHostDiesIT {
   void eachHostLosesPower() throws Exception {
     for (String host : NODES)
       outage(
-          "loses power", host, one -> hosts.succeed("kill", one), one -> hosts.succeed("up", one));
+          "loses power",
+          host,
+          victim -> hosts.succeed("kill", victim),
+          victim -> hosts.succeed("up", victim));
   }
 
   @Test
@@ -136,7 +139,10 @@ class AnyHostDiesIT {
   void aHostFreezesAndWakesUp() throws Exception {
     for (String host : withRoles())
       outage(
-          "freezes", host, one -> hosts.succeed("freeze", one), one -> hosts.succeed("thaw", one));
+          "freezes",
+          host,
+          victim -> hosts.succeed("freeze", victim),
+          victim -> hosts.succeed("thaw", victim));
   }
 
   @Test
@@ -161,7 +167,11 @@ class AnyHostDiesIT {
   @Order(6)
   void aHostBootsWithAWrongClock() throws Exception {
     for (String host : withRoles())
-      outage("has a wrong clock", host, one -> reboot(one, "+1h"), one -> reboot(one, "+0"));
+      outage(
+          "has a wrong clock",
+          host,
+          victim -> reboot(victim, "+1h"),
+          victim -> reboot(victim, "+0"));
   }
 
   /** The host is back before anyone is notified, with an older Raft log and Temporal database. */
@@ -174,9 +184,9 @@ class AnyHostDiesIT {
       trial(
           "is rolled back",
           host,
-          one -> {
-            hosts.succeed("rollback", one);
-            hosts.succeed("up", one);
+          victim -> {
+            hosts.succeed("rollback", victim);
+            hosts.succeed("up", victim);
           },
           _ -> {},
           _ -> {});
@@ -221,7 +231,7 @@ class AnyHostDiesIT {
         () ->
             on(
                 DATA,
-                PASS,
+                WRITE_PASSPHRASE,
                 "backstay kit restore --passphrase-file pass",
                 "backstay snapshot take written"));
     assertThat(
@@ -336,7 +346,7 @@ class AnyHostDiesIT {
 
   private void awaitRuns() throws IOException, InterruptedException {
     for (String run : List.of("backup", "restore")) {
-      Path exit = hosts.at(DATA, "/srv/%s.exit".formatted(run));
+      Path exit = hosts.pathOn(DATA, "/srv/%s.exit".formatted(run));
       await("the " + run, () -> Files.exists(exit) && Files.size(exit) > 0);
       // The command cannot learn the result of a run that finished just before a failover. The
       // comparisons below still check that the run succeeded.
@@ -375,7 +385,7 @@ class AnyHostDiesIT {
           for (String host : NODES) {
             // A host without power has no files to read.
             if (host.equals(victim) && !hosts.isUp(host)) continue;
-            Path notified = hosts.at(host, NOTIFIED);
+            Path notified = hosts.pathOn(host, NOTIFIED);
             if (Files.exists(notified) && Files.size(notified) > 0) return true;
           }
           return false;
@@ -405,7 +415,7 @@ class AnyHostDiesIT {
         "the cancelled run to be gone",
         () -> !asOperator("run list --open").findValuesAsText("volume").contains("cancelled"));
     written.awaitProtected();
-    written.assertPointsAreWhatWasWritten(new Random(Sample.seed()));
+    written.assertPointsAreWhatWasWritten(new Random(CaseSampler.seed()));
     for (String host : NODES)
       System.out.printf(
           "the node on %s used at most %s",
@@ -419,13 +429,13 @@ class AnyHostDiesIT {
   private void killedUntilDone(String host, String command)
       throws IOException, InterruptedException {
     for (double seconds = 1; ; seconds *= 1.3) {
-      RealHosts.Answer answer =
+      RealHosts.CommandResult commandResult =
           hosts.run(
               host, "timeout --foreground -s KILL %.1f backstay %s".formatted(seconds, command));
-      if (answer.exit() == 137) continue;
+      if (commandResult.exit() == 137) continue;
       // The last attempt may have been killed after its final step.
-      if (answer.exit() != 0)
-        assertThat(answer.err()).as("%s", answer).contains("the catalog works");
+      if (commandResult.exit() != 0)
+        assertThat(commandResult.err()).as("%s", commandResult).contains("the catalog works");
       return;
     }
   }
@@ -434,7 +444,8 @@ class AnyHostDiesIT {
     return hosts.succeed(host, List.of(lines));
   }
 
-  private RealHosts.Answer operator(String command) throws IOException, InterruptedException {
+  private RealHosts.CommandResult operator(String command)
+      throws IOException, InterruptedException {
     return hosts.run(DATA, "backstay --dir /alice " + command);
   }
 
@@ -451,9 +462,9 @@ class AnyHostDiesIT {
     }
   }
 
-  private void timed(String what, Part part) throws IOException, InterruptedException {
+  private void timed(String what, Phase phase) throws IOException, InterruptedException {
     long begun = env.nanoTime();
-    part.run();
+    phase.run();
     System.out.printf("| %s | %d s |%n", what, seconds(env.nanoTime() - begun));
   }
 

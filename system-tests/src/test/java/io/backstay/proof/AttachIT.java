@@ -91,7 +91,7 @@ class AttachIT {
   void aPackagedHostRebootsLosesPowerAndBacksUpLogicalVolumes() throws Exception {
     String packages =
         "udev kmod e2fsprogs libvirt-daemon-system libvirt-clients qemu-system-x86 lvm2 mdadm fdisk";
-    try (RealHosts hosts = RealHosts.with(directory, packages)) {
+    try (RealHosts hosts = RealHosts.withPackages(directory, packages)) {
       run(
           "boot.sh",
           Map.of(

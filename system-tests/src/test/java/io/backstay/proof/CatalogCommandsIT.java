@@ -28,9 +28,9 @@ class CatalogCommandsIT {
     try (LiveGroup first = new LiveGroup(directory.resolve("group"))) {
       ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
       hosts.awaitHealthyLeader();
-      assertThat(first.backstay("catalog", "status").fitting("catalog-status").path("nodes"))
+      assertThat(first.backstay("catalog", "status").successJson("catalog-status").path("nodes"))
           .hasSize(3);
-      Path disk = Volumes.make(directory.resolve("vol0.img"), 4, 10);
+      Path disk = SeededVolumes.create(directory.resolve("vol0.img"), 4, 10);
       first.runChecked(
           "volume",
           "add",
@@ -46,7 +46,7 @@ class CatalogCommandsIT {
       assertThat(
               first
                   .backstay("catalog", "export", export)
-                  .fitting("catalog-export")
+                  .successJson("catalog-export")
                   .path("volumes")
                   .asInt())
           .isOne();
@@ -54,7 +54,7 @@ class CatalogCommandsIT {
       assertThat(
               first
                   .backstay("catalog", "inspect", node)
-                  .fitting("catalog-inspect")
+                  .successJson("catalog-inspect")
                   .at("/0/files/voters"))
           .hasSize(3);
       assertThat(code(first.runJson("catalog", "recover", "--yes"))).isEqualTo("wrong-state");
@@ -62,7 +62,7 @@ class CatalogCommandsIT {
 
       first
           .backstay("catalog", "recover", "--without", "drill2", "--from", export, "--yes")
-          .fitting("catalog-recover");
+          .successJson("catalog-recover");
       assertThat(first.runChecked("catalog", "status").path("nodes")).hasSize(1);
       first.runChecked("backup", "full", "vol0");
 

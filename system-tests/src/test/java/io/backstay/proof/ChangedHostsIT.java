@@ -58,12 +58,13 @@ class ChangedHostsIT {
   /**
    * Retries the lines on the host until they succeed, or until they fail if failure is expected.
    */
-  private RealHosts.Answer await(String host, boolean succeeds, String... lines) throws Exception {
+  private RealHosts.CommandResult await(String host, boolean succeeds, String... lines)
+      throws Exception {
     long end = System.nanoTime() + WITHIN.toNanos();
     while (true) {
-      RealHosts.Answer answer = hosts.run(host, lines);
-      if (answer.exit() == 0 == succeeds) return answer;
-      if (System.nanoTime() > end) throw new AssertionError(answer.toString());
+      RealHosts.CommandResult commandResult = hosts.run(host, lines);
+      if (commandResult.exit() == 0 == succeeds) return commandResult;
+      if (System.nanoTime() > end) throw new AssertionError(commandResult.toString());
       Env.system().sleep(Duration.ofSeconds(1));
     }
   }
@@ -94,7 +95,7 @@ class ChangedHostsIT {
         .doesNotContain("a2");
 
     move("h2", DIRECTORY, "h3", DIRECTORY);
-    RealHosts.Answer clone = hosts.run("h3", "backstay up");
+    RealHosts.CommandResult clone = hosts.run("h3", "backstay up");
     assertThat(clone.exit()).as("a clone: %s", clone).isNotZero();
     assertThat(clone.err()).contains("a1 is a copy of a server that is running on another host");
     assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-cloned", "10.77.0.3");

@@ -24,7 +24,7 @@ import java.util.SplittableRandom;
 /** A logged volume of a real group, and comparisons of its points with what a client wrote. */
 final class ContinuousVolume extends WorkloadVolume {
   static final int MEBIBYTES = 24;
-  static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
+  static final long SIZE = (long) MEBIBYTES * SeededVolumes.MIB;
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(300);
 
@@ -82,15 +82,15 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   /** The state of one archive, as {@code status} shows it. */
-  JsonNode shown(String archive) throws IOException, InterruptedException {
-    for (JsonNode one : status().path("hops").path("archives"))
-      if (one.path("server").asText().equals(archive)) return one;
+  JsonNode archiveStatus(String archive) throws IOException, InterruptedException {
+    for (JsonNode hop : status().path("hops").path("archives"))
+      if (hop.path("server").asText().equals(archive)) return hop;
     throw new AssertionError(archive + " is no archive of " + name);
   }
 
   /** The newest gid that the archive can restore; lower than all gids if it did not answer. */
-  long newest(String archive) throws IOException, InterruptedException {
-    return shown(archive).path("newestRestorable").path("gid").asLong(-1);
+  long newestGid(String archive) throws IOException, InterruptedException {
+    return archiveStatus(archive).path("newestRestorable").path("gid").asLong(-1);
   }
 
   /** Takes a snapshot, waits until it is restorable, and returns its gid. */
@@ -101,11 +101,11 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   /** Stops the client, and waits until every archive can restore the present state. */
-  void end() throws IOException, InterruptedException {
+  void stopAndAwaitArchives() throws IOException, InterruptedException {
     writes().pause();
     long end = snapshot("end");
     for (String archive : archives)
-      await(archive + " has the end of " + name, () -> newest(archive) >= end);
+      await(archive + " has the end of " + name, () -> newestGid(archive) >= end);
   }
 
   /** A condition that eventually becomes true. */
@@ -127,9 +127,10 @@ final class ContinuousVolume extends WorkloadVolume {
 
   List<Point> points(String archive) throws IOException, InterruptedException {
     List<Point> points = new ArrayList<>();
-    for (JsonNode one : group.runChecked("point", "list", name, "--archive", archive))
+    for (JsonNode point : group.runChecked("point", "list", name, "--archive", archive))
       points.add(
-          new Point(archive, one.path("gid").asLong(), Instant.parse(one.path("time").asText())));
+          new Point(
+              archive, point.path("gid").asLong(), Instant.parse(point.path("time").asText())));
     return points;
   }
 
@@ -143,7 +144,7 @@ final class ContinuousVolume extends WorkloadVolume {
       await(
           number + " points at " + archive,
           () -> {
-            LiveGroup.Ran answer = group.backstay(list);
+            LiveGroup.CommandResult answer = group.backstay(list);
             return answer.exitCode() == 0 && answer.json().size() >= number;
           });
     }
@@ -163,7 +164,7 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   /** The result of a restore, and the restored file. */
-  record Restored(JsonNode answer, byte[] image) {
+  record RestoredImage(JsonNode answer, byte[] image) {
     Instant time() {
       return Instant.parse(answer.path("time").asText());
     }
@@ -173,16 +174,16 @@ final class ContinuousVolume extends WorkloadVolume {
     }
   }
 
-  Restored restore(String... options) throws IOException, InterruptedException {
+  RestoredImage restore(String... options) throws IOException, InterruptedException {
     Path target = newTarget();
     JsonNode answer = group.runChecked(restoring(target, options));
     byte[] image = Files.readAllBytes(target);
     Files.delete(target);
-    return new Restored(answer, image);
+    return new RestoredImage(answer, image);
   }
 
   /** A restore that may be refused. */
-  LiveGroup.Ran tryRestore(String... options) {
+  LiveGroup.CommandResult tryRestore(String... options) {
     return group.backstay(restoring(newTarget(), options));
   }
 
@@ -196,12 +197,12 @@ final class ContinuousVolume extends WorkloadVolume {
     return line.toArray(String[]::new);
   }
 
-  byte[] restored(Point point) throws IOException, InterruptedException {
+  byte[] restoredBytes(Point point) throws IOException, InterruptedException {
     return restore("--gid", Long.toString(point.gid), "--archive", point.archive).image;
   }
 
   /** The content of an export of the point. */
-  byte[] exported(Point point) throws IOException, InterruptedException {
+  byte[] exportedBytes(Point point) throws IOException, InterruptedException {
     String gid = Long.toString(point.gid);
     JsonNode export =
         group.runChecked("export", "open", name, "--gid", gid, "--archive", point.archive);
@@ -218,8 +219,8 @@ final class ContinuousVolume extends WorkloadVolume {
 
   private static byte[] read(RawClient client) throws IOException {
     byte[] image = new byte[Math.toIntExact(SIZE)];
-    for (int at = 0; at < SIZE; at += Volumes.MIB)
-      System.arraycopy(client.read(at, Volumes.MIB), 0, image, at, Volumes.MIB);
+    for (int at = 0; at < SIZE; at += SeededVolumes.MIB)
+      System.arraycopy(client.read(at, SeededVolumes.MIB), 0, image, at, SeededVolumes.MIB);
     return image;
   }
 
@@ -228,7 +229,7 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   private static RawClient client(String uri) throws IOException {
-    return RawClient.using(NbdClient.exportName(uri), NbdClient.address(uri));
+    return RawClient.openSimple(NbdClient.exportName(uri), NbdClient.address(uri));
   }
 
   void close(JsonNode export) throws IOException, InterruptedException {
@@ -250,7 +251,7 @@ final class ContinuousVolume extends WorkloadVolume {
       throws IOException, InterruptedException {
     int compared = 0;
     for (Point point : choose(images, random)) {
-      byte[] image = compared++ % 2 == 0 ? restored(point) : exported(point);
+      byte[] image = compared++ % 2 == 0 ? restoredBytes(point) : exportedBytes(point);
       assertWritten(point.time, image);
     }
   }
@@ -265,7 +266,7 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   /** The directory with a server's data of the volume. */
-  Path at(String server, String role) {
+  Path directoryAt(String server, String role) {
     return group.directory().resolve("servers/%s/%s/volumes/%s".formatted(server, role, name));
   }
 }

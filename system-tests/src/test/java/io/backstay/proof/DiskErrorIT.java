@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -39,34 +39,34 @@ class DiskErrorIT {
   @BeforeAll
   void start(@TempDir Path directory) throws IOException, InterruptedException {
     needRootAnd("nbdkit", "nbdfuse");
-    group = LiveGroup.launched(directory.resolve("group"));
+    group = LiveGroup.create(directory.resolve("group"));
   }
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anUnreadableBlockIsNamedAndTheBackupResumesAfterRepair(@TempDir Path directory)
       throws Exception {
-    Path image = Volumes.make(directory.resolve("disk.img"), MEBIBYTES, 2);
+    Path image = SeededVolumes.create(directory.resolve("disk.img"), MEBIBYTES, 2);
     Path flag = Files.createFile(directory.resolve("broken"));
-    long bad = 20L * Volumes.MIB + 65536;
+    long bad = 20L * SeededVolumes.MIB + 65536;
     try (FailingDisk disk =
         FailingDisk.mount(
             directory,
             "-r",
             "eval",
-            "get_size=echo " + (long) MEBIBYTES * Volumes.MIB,
+            "get_size=echo " + (long) MEBIBYTES * SeededVolumes.MIB,
             "can_extents=exit 3",
             "pread=if [ -e %s ] && [ $4 -le %d ] && [ $(($4 + $3)) -gt %d ]; then echo 'EIO bad sector' >&2; exit 1; fi; dd if=%s iflag=skip_bytes,count_bytes skip=$4 count=$3 bs=1M status=none"
                 .formatted(flag, bad, bad, image))) {
       group.runChecked("volume", "add", "unreadable", "--kind", "plain", "--device", disk.path());
-      LiveGroup.Running backup = group.start("backup", "full", "unreadable");
-      JsonNode waiting = group.awaitWaiting("full-backup/unreadable", "offset");
+      LiveGroup.RunningCommand backup = group.start("backup", "full", "unreadable");
+      JsonNode waiting = group.awaitWaitReason("full-backup/unreadable", "offset");
       assertThat(waiting.path("waiting").toString()).contains(Long.toString(bad));
 
       Files.delete(flag);
 
       assertThat(backup.await().exitCode()).isZero();
-      Volumes.assertRestores(group, "unreadable", image);
+      SeededVolumes.assertRestores(group, "unreadable", image);
     }
   }
 
@@ -79,7 +79,7 @@ class DiskErrorIT {
       made.setLength(ContinuousVolume.SIZE);
     }
     Path flag = directory.resolve("broken");
-    long seed = Sample.seed();
+    long seed = CaseSampler.seed();
     System.out.println("seed=" + seed);
     try (FailingDisk disk =
             FailingDisk.mount(
@@ -100,7 +100,7 @@ class DiskErrorIT {
       volume.writes().awaitMoreWrites(10);
       volume.awaitPoints(IMAGES);
 
-      volume.end();
+      volume.stopAndAwaitArchives();
       volume.assertImagesAreWhatWasWritten(IMAGES, new Random(seed));
     }
   }

@@ -11,7 +11,7 @@ import io.backstay.model.ErasureScheme;
 import io.backstay.pool.Pool;
 import io.backstay.seam.Env;
 import io.backstay.twin.Await;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wire.Cbor;
 import java.io.File;
 import java.io.IOException;
@@ -64,13 +64,13 @@ class DiskReplacementIT {
     List<String> slots = new ArrayList<>();
     for (int slot = 1; slot <= 6; slot++) slots.add(plug(slot, newDisk()));
     group =
-        LiveGroup.launched(
+        LiveGroup.create(
             directory.resolve("group"),
             "--archives",
             "2",
             "--disks",
             "a0=" + String.join(",", slots));
-    source = Volumes.make(directory.resolve("source"), IMAGE_MEBIBYTES, Sample.seed());
+    source = SeededVolumes.create(directory.resolve("source"), IMAGE_MEBIBYTES, CaseSampler.seed());
     group.runChecked(
         "volume",
         "add",
@@ -87,7 +87,7 @@ class DiskReplacementIT {
     aCorruptShardIsFoundAndRepaired();
     aDiskIsReplacedInFiveSteps();
     theNewDiskHasItsShards();
-    withThreeDisksMissingNoneIsGivenUpByMistake();
+    withThreeDisksMissingNoneIsMarkedFailedByMistake();
     aDiskIsDrainedOntoASpare();
   }
 
@@ -106,7 +106,7 @@ class DiskReplacementIT {
     String image =
         group
             .backstay("object", "list", "vol0")
-            .fitting("object-list")
+            .successJson("object-list")
             .findValuesAsText("object")
             .stream()
             .filter(name -> name.endsWith(".raw"))
@@ -119,7 +119,7 @@ class DiskReplacementIT {
     assertThat(found.out())
         .contains("CORRUPT on " + slot(2), "recoverable: yes (5 of 6 shards intact)");
 
-    JsonNode repaired = group.backstay("object", "repair", "vol0").fitting("object-check");
+    JsonNode repaired = group.backstay("object", "repair", "vol0").successJson("object-check");
     assertThat(repaired.at("/found/repaired").asInt()).isOne();
     assertThat(repaired.at("/found/reports")).hasSize(1);
     group.runChecked("object", "verify", "vol0");
@@ -143,12 +143,12 @@ class DiskReplacementIT {
     unsuitableDisksAreRefused(old);
     plug(3, newDisk());
 
-    group.backstay("disk", "init", "a0", slot(3)).fitting("disk-init");
+    group.backstay("disk", "init", "a0", slot(3)).successJson("disk-init");
 
     String run =
         group.runChecked("disk", "add", "a0", slot(3), "--detach").path("workflowId").asText();
     group.killAndAwaitNext("a0");
-    JsonNode added = group.backstay("run", "wait", run).fitting("disk-change");
+    JsonNode added = group.backstay("run", "wait", run).successJson("disk-change");
     assertThat(added.at("/pool/healthy").asBoolean()).as("%s", added).isTrue();
   }
 
@@ -187,7 +187,7 @@ class DiskReplacementIT {
     restoreIsRight("restored-1");
   }
 
-  private void withThreeDisksMissingNoneIsGivenUpByMistake() throws Exception {
+  private void withThreeDisksMissingNoneIsMarkedFailedByMistake() throws Exception {
     pull(4);
     Await.until("the pool is unavailable", () -> poolState().equals("UNAVAILABLE"));
     CliResult refused = group.runJson("disk", "fail", "a0", slot(4), "--yes", "--accept-loss");
@@ -217,8 +217,9 @@ class DiskReplacementIT {
 
   /** Missing while the archive restarts. */
   private JsonNode pool() {
-    LiveGroup.Ran status = group.backstay("disk", "status", "a0");
-    return (status.exitCode() == 0 ? status.fitting("disk-status") : status.json()).at("/0/pool");
+    LiveGroup.CommandResult status = group.backstay("disk", "status", "a0");
+    return (status.exitCode() == 0 ? status.successJson("disk-status") : status.json())
+        .at("/0/pool");
   }
 
   private String poolState() {

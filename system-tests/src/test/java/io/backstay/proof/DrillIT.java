@@ -3,10 +3,10 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.CommandLines;
+import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Sample;
 import io.backstay.wire.Cbor;
 import java.nio.file.Path;
 import java.util.List;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("kill")
 class DrillIT {
   static Stream<String> kinds() {
-    return Sample.of(
+    return CaseSampler.of(
         List.of(
             "archive-lost",
             "proxy-lost",
@@ -40,12 +40,12 @@ class DrillIT {
   @MethodSource("kinds")
   void everyByteSurvivesTheDrill(String kind, @TempDir Path directory) throws Exception {
     Prerequisites.requireTemporal();
-    CliResult ran = CommandLines.run(directory, "-o", "json", "drill", "run", kind);
+    CliResult ran = InProcessCli.run(directory, "-o", "json", "drill", "run", kind);
     assertThat(ran.exitCode()).as(ran.err()).isZero();
     JsonNode result = Cbor.jsonMapper().readTree(ran.out()).path(0);
     assertThat(result.path("kind").asText()).isEqualTo(kind);
     assertThat(result.path("bytesCompared").asLong()).isPositive();
     // The report is kept for auditors.
-    assertThat(CommandLines.run(directory, "drill", "report").out()).contains(kind);
+    assertThat(InProcessCli.run(directory, "drill", "report").out()).contains(kind);
   }
 }

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.parallel.ResourceAccessMode.READ_WRITE;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Env;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -42,7 +42,7 @@ class FailuresIT {
   static final String TEMPORAL = "Temporal of the group of FailuresIT";
 
   private static final int MEBIBYTES = 48;
-  private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
+  private static final long SIZE = (long) MEBIBYTES * SeededVolumes.MIB;
 
   /**
    * Makes a transfer last a few seconds, for events that occur right after a part becomes durable.
@@ -52,7 +52,7 @@ class FailuresIT {
   /** Makes a transfer outlast any command, for a run that the test cancels. */
   private static final String LASTING = "1MiB/s";
 
-  private static final long SOON = 3L * Volumes.MIB;
+  private static final long SOON = 3L * SeededVolumes.MIB;
 
   private Path directory;
   @AutoClose private LiveGroup group;
@@ -68,7 +68,7 @@ class FailuresIT {
   @BeforeAll
   void start(@TempDir Path made) throws IOException, InterruptedException {
     directory = made;
-    group = LiveGroup.launched(directory.resolve("group"));
+    group = LiveGroup.create(directory.resolve("group"));
   }
 
   private Volume add() throws IOException, InterruptedException {
@@ -78,13 +78,14 @@ class FailuresIT {
   private Volume add(int mebibytes) throws IOException, InterruptedException {
     int number = volumes.getAndIncrement();
     String name = "vol" + number;
-    Path source = Volumes.make(directory.resolve(name + ".img"), mebibytes, number);
+    Path source = SeededVolumes.create(directory.resolve(name + ".img"), mebibytes, number);
     group.runChecked("volume", "add", name, "--kind", "plain", "--device", source.toString());
     return new Volume(name, source);
   }
 
   /** Resets a run to its beginning, like a user who wants to repeat it. */
-  private LiveGroup.Ran reset(String workflowId) throws IOException, InterruptedException {
+  private LiveGroup.CommandResult reset(String workflowId)
+      throws IOException, InterruptedException {
     return group.temporal(
         "workflow",
         "reset",
@@ -97,7 +98,7 @@ class FailuresIT {
   }
 
   private void assertRestores(Volume volume) throws IOException {
-    Volumes.assertRestores(group, volume.name, volume.source);
+    SeededVolumes.assertRestores(group, volume.name, volume.source);
   }
 
   @Test
@@ -106,7 +107,7 @@ class FailuresIT {
     String[] same = {"backup", "full", volume.name, "--rate-limit", LASTING, "--detach"};
     JsonNode first = group.runChecked(same);
     JsonNode second = group.runChecked(same);
-    LiveGroup.Ran other = group.backstay("backup", "full", volume.name);
+    LiveGroup.CommandResult other = group.backstay("backup", "full", volume.name);
 
     assertThat(first.path("how").asText()).isEqualTo("STARTED");
     assertThat(second.path("how").asText()).isEqualTo("ATTACHED");
@@ -122,9 +123,10 @@ class FailuresIT {
   @Test
   void aTerminatedRunIsSupersededAndItsDurableDataIsAdoptedRuleK2() throws Exception {
     Volume volume = add();
-    LiveGroup.Running first = group.start("backup", "full", volume.name, "--rate-limit", LASTING);
-    long durable = Transfers.awaitBackedUp(group, volume.name, SOON);
-    LiveGroup.Ran terminated =
+    LiveGroup.RunningCommand first =
+        group.start("backup", "full", volume.name, "--rate-limit", LASTING);
+    long durable = TransferProbe.awaitBackedUp(group, volume.name, SOON);
+    LiveGroup.CommandResult terminated =
         group.temporal("workflow", "terminate", "--workflow-id", volume.backup());
     assertThat(terminated.exitCode()).as(terminated.toString()).isZero();
     assertThat(first.await().exitCode()).isNotZero();
@@ -133,16 +135,17 @@ class FailuresIT {
 
     assertThat(second.path("bytesSent").asLong())
         .as("what is durable is not sent again")
-        .isLessThanOrEqualTo(Volumes.dataBytes(durable, SIZE));
+        .isLessThanOrEqualTo(SeededVolumes.dataBytes(durable, SIZE));
     assertRestores(volume);
   }
 
   @Test
   void aResetRunResumesItsOperationRuleK3() throws Exception {
     Volume volume = add();
-    LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", SLOW);
-    Transfers.awaitBackedUp(group, volume.name, SIZE / 4);
-    LiveGroup.Ran reset = reset(volume.backup());
+    LiveGroup.RunningCommand command =
+        group.start("backup", "full", volume.name, "--rate-limit", SLOW);
+    TransferProbe.awaitBackedUp(group, volume.name, SIZE / 4);
+    LiveGroup.CommandResult reset = reset(volume.backup());
     assertThat(reset.exitCode()).as(reset.toString()).isZero();
     command.await();
 
@@ -158,7 +161,7 @@ class FailuresIT {
     Volume volume = add();
     String run = "add-volume/" + volume.name;
     JsonNode before = group.runChecked("run", "wait", run);
-    LiveGroup.Ran reset = reset(run);
+    LiveGroup.CommandResult reset = reset(run);
     assertThat(reset.exitCode()).as(reset.toString()).isZero();
 
     JsonNode after = group.runChecked("run", "wait", run);
@@ -173,16 +176,17 @@ class FailuresIT {
   @Test
   @ResourceLock(value = TEMPORAL, mode = READ_WRITE)
   void theTransferContinuesWhileTemporalIsUnreachableRuleK3() throws Exception {
-    int outageSeconds = Sample.isSoak() ? 120 : 20;
+    int outageSeconds = CaseSampler.isSoak() ? 120 : 20;
     Volume volume = add(outageSeconds + 12);
-    LiveGroup.Running command =
+    LiveGroup.RunningCommand command =
         group.start("backup", "full", volume.name, "--rate-limit", "1MiB/s");
-    long before = Transfers.awaitBackedUp(group, volume.name, 4L * Volumes.MIB);
+    long before = TransferProbe.awaitBackedUp(group, volume.name, 4L * SeededVolumes.MIB);
     long temporal = group.pid("temporal");
     LiveGroup.signal("STOP", temporal);
     long stopped = System.nanoTime();
     try {
-      Transfers.awaitBackedUp(group, volume.name, before + (long) outageSeconds / 2 * Volumes.MIB);
+      TransferProbe.awaitBackedUp(
+          group, volume.name, before + (long) outageSeconds / 2 * SeededVolumes.MIB);
       Duration left = Duration.ofSeconds(outageSeconds).minusNanos(System.nanoTime() - stopped);
       if (left.isPositive()) Env.system().sleep(left);
     } finally {
@@ -197,21 +201,22 @@ class FailuresIT {
   void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsItsDurableDataRuleK3()
       throws Exception {
     Volume volume = add();
-    LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", LASTING);
-    long durable = Transfers.awaitBackedUp(group, volume.name, SOON);
+    LiveGroup.RunningCommand command =
+        group.start("backup", "full", volume.name, "--rate-limit", LASTING);
+    long durable = TransferProbe.awaitBackedUp(group, volume.name, SOON);
 
     JsonNode cancelled = group.runChecked("run", "cancel", volume.backup());
 
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
     assertThat(command.await().exitCode()).isEqualTo(5);
-    assertThat(Transfers.states(group, volume.name))
+    assertThat(TransferProbe.states(group, volume.name))
         .as("invariant 6")
         .containsExactly("s0 READY", "a0 SYNC_READY, receiving");
     JsonNode second = group.runChecked("backup", "full", volume.name);
     assertThat(second.path("bytesSent").asLong())
         .as("what is durable is not sent again")
-        .isLessThanOrEqualTo(Volumes.dataBytes(durable, SIZE));
-    assertThat(Transfers.states(group, volume.name)).containsExactly("s0 READY", "a0 ARCHIVED");
+        .isLessThanOrEqualTo(SeededVolumes.dataBytes(durable, SIZE));
+    assertThat(TransferProbe.states(group, volume.name)).containsExactly("s0 READY", "a0 ARCHIVED");
     assertRestores(volume);
   }
 
@@ -222,7 +227,7 @@ class FailuresIT {
     group.runChecked("backup", "full", volume.name);
     String gid = first.path("gid").asText();
     Path target = directory.resolve(volume.name + ".cancelled");
-    LiveGroup.Running command =
+    LiveGroup.RunningCommand command =
         group.start(
             "restore",
             volume.name,
@@ -232,14 +237,14 @@ class FailuresIT {
             target.toString(),
             "--rate-limit",
             LASTING);
-    Transfers.awaitRestored(group, target, SOON);
+    TransferProbe.awaitRestored(group, target, SOON);
 
     JsonNode cancelled =
         group.runChecked("run", "cancel", "restore/" + volume.name + target.toString());
 
     assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
     assertThat(command.await().exitCode()).isEqualTo(5);
-    assertThat(Transfers.states(group, volume.name))
+    assertThat(TransferProbe.states(group, volume.name))
         .as("invariant 6")
         .containsExactly("s0 READY", "a0 ARCHIVED");
     assertRestores(volume);
@@ -249,13 +254,14 @@ class FailuresIT {
   @Test
   void aSourceWrittenDuringTheBackupCreatesNoPointRuleL10() throws Exception {
     Volume volume = add();
-    LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", SLOW);
-    Transfers.awaitBackedUp(group, volume.name, SIZE / 4);
+    LiveGroup.RunningCommand command =
+        group.start("backup", "full", volume.name, "--rate-limit", SLOW);
+    TransferProbe.awaitBackedUp(group, volume.name, SIZE / 4);
     try (FileChannel channel = FileChannel.open(volume.source, StandardOpenOption.WRITE)) {
       channel.write(ByteBuffer.wrap(new byte[] {1, 2, 3}), 4096);
     }
 
-    LiveGroup.Ran answer = command.await();
+    LiveGroup.CommandResult answer = command.await();
 
     assertThat(answer.exitCode()).as(() -> answer + group.logs()).isEqualTo(1);
     assertThat(answer.error().path("code").asText()).isEqualTo("source-changed");
@@ -270,7 +276,7 @@ class FailuresIT {
     try (FileChannel channel = FileChannel.open(volume.source, StandardOpenOption.WRITE)) {
       channel.truncate(SIZE / 2);
     }
-    LiveGroup.Ran answer = group.backstay("backup", "full", volume.name);
+    LiveGroup.CommandResult answer = group.backstay("backup", "full", volume.name);
     assertThat(answer.exitCode()).isEqualTo(1);
     assertThat(answer.error().path("code").asText()).isEqualTo("source-too-small");
     assertThat(answer.error().toString())
@@ -288,7 +294,7 @@ class FailuresIT {
 
   private void assertFails(String word, String type, String input)
       throws IOException, InterruptedException {
-    LiveGroup.Ran answer =
+    LiveGroup.CommandResult answer =
         group.temporal(
             "workflow", "execute", "--type", type, "--task-queue", "backstay", "--input", input);
     assertThat(answer.exitCode()).as(() -> answer + group.logs()).isNotZero();
@@ -298,7 +304,7 @@ class FailuresIT {
   @Test
   void aBackupStartedByTheTemporalCommandLineIsLikeAnyOther() throws Exception {
     Volume volume = add();
-    LiveGroup.Ran answer =
+    LiveGroup.CommandResult answer =
         group.temporal(
             "workflow",
             "execute",

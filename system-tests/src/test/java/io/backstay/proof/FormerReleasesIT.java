@@ -42,15 +42,15 @@ class FormerReleasesIT {
   void aGroupCreatedByAPreviousReleaseStillWorks(String release) throws Exception {
     Prerequisites.requireTemporal();
     Prerequisites.requireRoot();
-    Path said = scratch.resolve("said");
+    Path outputFile = scratch.resolve("said");
     Path group = Files.createDirectory(scratch.resolve("group"));
     int exit =
         new ProcessBuilder(
                 GROUPS.resolve("group.sh").toString(), "prove", release, group.toString())
             .redirectErrorStream(true)
-            .redirectOutput(said.toFile())
+            .redirectOutput(outputFile.toFile())
             .start()
             .waitFor();
-    assertThat(exit).as(Files.readString(said)).isZero();
+    assertThat(exit).as(Files.readString(outputFile)).isZero();
   }
 }

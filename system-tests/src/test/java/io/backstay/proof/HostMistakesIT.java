@@ -31,7 +31,7 @@ class HostMistakesIT {
   void mistakesAreHarmlessAndReportsAreAccurate() throws Exception {
     try (RealHosts all = RealHosts.fresh(scratch, "h1", "h2", "h3")) {
       hosts = all;
-      hosts.givePackage("h1", "h2", "h3");
+      hosts.copyPackage("h1", "h2", "h3");
       for (String host : List.of("h1", "h2", "h3"))
         on(host, "dpkg -i /backstay.deb", "echo 'a long passphrase' >/pass");
       theFirstHostGetsItsNameWithItsAddress();
@@ -52,7 +52,7 @@ class HostMistakesIT {
     return hosts.succeed(host, List.of(lines));
   }
 
-  private RealHosts.Answer run(String host, String line) {
+  private RealHosts.CommandResult run(String host, String line) {
     try {
       return hosts.run(host, line);
     } catch (IOException | InterruptedException e) {
@@ -183,16 +183,16 @@ class HostMistakesIT {
   /** Returns the host that has taken over. */
   private String onlyOneHostTakesOver() throws Exception {
     var other = CompletableFuture.supplyAsync(() -> run("h3", TAKE_OVER));
-    List<RealHosts.Answer> answers = List.of(run("h2", TAKE_OVER), other.join());
+    List<RealHosts.CommandResult> answers = List.of(run("h2", TAKE_OVER), other.join());
 
     assertThat(answers)
-        .extracting(RealHosts.Answer::exit)
+        .extracting(RealHosts.CommandResult::exit)
         .as("%s", answers)
         .containsExactlyInAnyOrder(0, 4);
     String winner = answers.getFirst().exit() == 0 ? "h2" : "h3";
     String loser = winner.equals("h2") ? "h3" : "h2";
     assertThat(run(loser, TAKE_OVER).exit()).as("later").isEqualTo(4);
-    RealHosts.Answer recovery = run(winner, "backstay recover run --yes");
+    RealHosts.CommandResult recovery = run(winner, "backstay recover run --yes");
     assertThat(recovery.exit()).as("%s", recovery).isIn(0, 10);
     assertThat(run(loser, "backstay doctor").out())
         .doesNotContain("history-diverged", "server-cloned", "catalog-");

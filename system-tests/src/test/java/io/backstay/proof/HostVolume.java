@@ -21,7 +21,7 @@ import java.util.SplittableRandom;
 /** A logged volume on one of several hosts, with a local client that writes continuously. */
 final class HostVolume implements AutoCloseable {
   private static final int MEBIBYTES = 16;
-  private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
+  private static final long SIZE = (long) MEBIBYTES * SeededVolumes.MIB;
   private static final Duration BETWEEN_WRITES = Duration.ofMillis(40);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final Duration AWAIT_MAX = Duration.ofMinutes(4);
@@ -51,7 +51,7 @@ final class HostVolume implements AutoCloseable {
     String socket = NbdClient.address(uri).getPath().toString();
     VolumeWriter writer =
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
-    writer.addStorage(storage, () -> uri.replace(socket, hosts.at(host, socket).toString()));
+    writer.addStorage(storage, () -> uri.replace(socket, hosts.pathOn(host, socket).toString()));
     writer.client().writeInterval(BETWEEN_WRITES);
     writer.client().start();
     for (String archive : archives)
@@ -83,9 +83,10 @@ final class HostVolume implements AutoCloseable {
 
   private List<Point> points(String from, String archive) throws IOException, InterruptedException {
     List<Point> points = new ArrayList<>();
-    for (JsonNode one : json(hosts, from, "point list %s --archive %s".formatted(name, archive)))
+    for (JsonNode point : json(hosts, from, "point list %s --archive %s".formatted(name, archive)))
       points.add(
-          new Point(archive, one.path("gid").asLong(), Instant.parse(one.path("time").asText())));
+          new Point(
+              archive, point.path("gid").asLong(), Instant.parse(point.path("time").asText())));
     return points;
   }
 
@@ -93,7 +94,7 @@ final class HostVolume implements AutoCloseable {
     String to = "/%s-%s-%d".formatted(name, point.archive, point.gid);
     String line = "restore %s --gid %d --archive %s --to %s";
     json(hosts, on, line.formatted(name, point.gid, point.archive, to));
-    byte[] image = Files.readAllBytes(hosts.at(on, to));
+    byte[] image = Files.readAllBytes(hosts.pathOn(on, to));
     hosts.succeed(on, List.of("rm " + to));
     return new ByteArrayInputStream(image);
   }
@@ -118,9 +119,9 @@ final class HostVolume implements AutoCloseable {
    *
    * @return the time span of the newest writes that is missing
    */
-  Duration assertCameBack(Instant lost, String on) throws IOException, InterruptedException {
+  Duration assertRecovered(Instant lost, String on) throws IOException, InterruptedException {
     List<Point> points = points(on, archives.getFirst());
-    Point last = points.stream().filter(one -> one.time.isBefore(lost)).toList().getLast();
+    Point last = points.stream().filter(point -> point.time.isBefore(lost)).toList().getLast();
     assertThat(writer.findDifference(last.time, restored(on, points.getLast())))
         .as("%s after the loss, from %s", name, last)
         .isEmpty();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("kill")
 class KillMatrixIT {
   private static final int MEBIBYTES = 64;
-  private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
+  private static final long SIZE = (long) MEBIBYTES * SeededVolumes.MIB;
   private static final String RATE = "12MiB/s";
   private static final List<String> PARTIES = List.of("s0", "a0", "c0", "w0", "temporal");
 
@@ -51,8 +51,8 @@ class KillMatrixIT {
   @BeforeAll
   void start(@TempDir Path made) throws IOException, InterruptedException {
     directory = made;
-    group = LiveGroup.launched(directory.resolve("group"));
-    source = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 42);
+    group = LiveGroup.create(directory.resolve("group"));
+    source = SeededVolumes.create(directory.resolve("vol0.img"), MEBIBYTES, 42);
     group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", source.toString());
     group.runChecked("backup", "full", "vol0");
   }
@@ -70,7 +70,7 @@ class KillMatrixIT {
     for (String operation : List.of("backup", "restore"))
       for (String party : PARTIES)
         for (int percent : FRACTIONS) kills.add(Arguments.of(operation, party, percent));
-    return Sample.of(kills, 1).stream();
+    return CaseSampler.of(kills, 1).stream();
   }
 
   @Execution(ExecutionMode.SAME_THREAD)
@@ -79,16 +79,16 @@ class KillMatrixIT {
   void everyByteIsRestoredAndNoWorkRestartsFromScratch(String operation, String party, int percent)
       throws IOException, InterruptedException {
     Path target = directory.resolve("restored-" + runs++);
-    LiveGroup.Running command =
+    LiveGroup.RunningCommand command =
         operation.equals("backup")
             ? group.start("backup", "full", "vol0", "--rate-limit", RATE)
             : group.start("restore", "vol0", "--to", target.toString(), "--rate-limit", RATE);
     long killedAt =
         operation.equals("backup")
-            ? Transfers.awaitBackedUp(group, "vol0", SIZE * percent / 100)
-            : Transfers.awaitRestored(group, target, SIZE * percent / 100);
+            ? TransferProbe.awaitBackedUp(group, "vol0", SIZE * percent / 100)
+            : TransferProbe.awaitRestored(group, target, SIZE * percent / 100);
     group.kill(party);
-    LiveGroup.Ran answer = command.await();
+    LiveGroup.CommandResult answer = command.await();
 
     assertThat(answer.exitCode()).as(answer.toString()).isZero();
     JsonNode result = answer.json();
@@ -96,7 +96,7 @@ class KillMatrixIT {
       group.runChecked(
           "restore", "vol0", "--gid", result.path("gid").asText(), "--to", target.toString());
     }
-    Volumes.assertSameBytes(source, target);
+    SeededVolumes.assertSameBytes(source, target);
     Files.delete(target);
     long again = result.path("bytesResent").asLong(0);
     assertThat(again)
@@ -110,6 +110,6 @@ class KillMatrixIT {
 
   /** Invariant 6: no volume is left in a transient state. */
   private void assertSteady() throws IOException {
-    assertThat(Transfers.states(group, "vol0")).containsExactly("s0 READY", "a0 ARCHIVED");
+    assertThat(TransferProbe.states(group, "vol0")).containsExactly("s0 READY", "a0 ARCHIVED");
   }
 }

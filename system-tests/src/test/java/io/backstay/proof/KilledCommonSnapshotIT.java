@@ -26,13 +26,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("kill")
 class KilledCommonSnapshotIT {
   @AutoClose private LiveGroup group;
-  @AutoClose private NumberedRecords records;
+  @AutoClose private NumberedRecordWriter records;
   private Path pipe;
 
   @BeforeAll
   void start(@TempDir Path directory) throws Exception {
-    group = LiveGroup.launched(directory.resolve("group"), "--storages", "2");
-    records = new NumberedRecords(group);
+    group = LiveGroup.create(directory.resolve("group"), "--storages", "2");
+    records = new NumberedRecordWriter(group);
     pipe = directory.resolve("pipe");
     group.runChecked(
         "volume", "set", "vol1", "--before-cut", "test ! -p %1$s || cat %1$s".formatted(pipe));
@@ -42,7 +42,7 @@ class KilledCommonSnapshotIT {
   @ValueSource(strings = {"w0", "s0", "s1", "temporal"})
   void theRunEndsWithOneInstant(String party) throws Exception {
     long acknowledged = records.awaitNext();
-    LiveGroup.Running command = startUpToHook(party);
+    LiveGroup.RunningCommand command = startUpToHook(party);
     try (OutputStream _ = awaitHook()) {
       group.kill(party);
     }
@@ -57,7 +57,7 @@ class KilledCommonSnapshotIT {
     long acknowledged = records.awaitNext();
     ProcessHandle process = ProcessHandle.of(group.pid(party)).orElseThrow();
     new CrashLog(group.layout()).clear(party);
-    LiveGroup.Running command = startUpToHook(label);
+    LiveGroup.RunningCommand command = startUpToHook(label);
     try (FileChannel log = FileChannel.open(group.directory().resolve("logs/s0.log"))) {
       long before;
       try (OutputStream _ = awaitHook()) {
@@ -68,14 +68,15 @@ class KilledCommonSnapshotIT {
     }
     assertCommon(command, acknowledged, label);
 
-    for (String volume : NumberedRecords.VOLUMES)
+    for (String volume : NumberedRecordWriter.VOLUMES)
       for (JsonNode point : group.runChecked("point", "list", volume, "--snapshots"))
         if (point.path("label").asText().equals(label))
           records.assertOneInstant(acknowledged, "--at", point.path("time").asText());
   }
 
-  private LiveGroup.Running startUpToHook(String label) throws IOException, InterruptedException {
-    NbdDisk.out("mkfifo " + pipe);
+  private LiveGroup.RunningCommand startUpToHook(String label)
+      throws IOException, InterruptedException {
+    NbdDisk.shellOutput("mkfifo " + pipe);
     return group.start("snapshot", "take", "vol0", "vol1", "--label", label);
   }
 
@@ -86,9 +87,9 @@ class KilledCommonSnapshotIT {
     return hook;
   }
 
-  private void assertCommon(LiveGroup.Running command, long acknowledged, String label)
+  private void assertCommon(LiveGroup.RunningCommand command, long acknowledged, String label)
       throws Exception {
-    LiveGroup.Ran answer = command.await();
+    LiveGroup.CommandResult answer = command.await();
     assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     records.assertOneInstant(acknowledged, "--label", label);
     records.assertOneInstant(acknowledged, "--at", answer.json().path("time").asText());

@@ -7,7 +7,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.cli.harness.WorkloadVolume;
 import io.backstay.model.ErrorCode;
 import io.backstay.seam.Env;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -54,8 +54,8 @@ class KilledCopiesIT {
   @BeforeAll
   void start(@TempDir Path made) throws Exception {
     directory = made;
-    group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
-    long size = (long) MEBIBYTES * Volumes.MIB;
+    group = LiveGroup.create(directory.resolve("group"), "--archives", "2");
+    long size = (long) MEBIBYTES * SeededVolumes.MIB;
     volume = new WorkloadVolume(group, "vol0", size, new SplittableRandom(5));
     volume.addToGroup("--size", MEBIBYTES + "M", "--tail-size", "8M", "--archive", "a0");
     write(MEBIBYTES);
@@ -72,12 +72,13 @@ class KilledCopiesIT {
         for (String operation : List.of("hash", "replicate"))
           kills.add(Arguments.of(operation, party, percent));
     }
-    return Sample.of(kills, 1).stream();
+    return CaseSampler.of(kills, 1).stream();
   }
 
   /** Overwrites this many MiB with new data. */
   private void write(int mebibytes) throws IOException, InterruptedException {
-    for (int i = 0; i < mebibytes; i++) volume.writer().write((long) i * Volumes.MIB, Volumes.MIB);
+    for (int i = 0; i < mebibytes; i++)
+      volume.writer().write((long) i * SeededVolumes.MIB, SeededVolumes.MIB);
   }
 
   private void snapshot() {
@@ -96,8 +97,8 @@ class KilledCopiesIT {
     awaitQuiet();
     write(CHANGED_MEBIBYTES);
     snapshot();
-    long bytes = (long) CHANGED_MEBIBYTES * Volumes.MIB * percent / 100;
-    LiveGroup.Running command =
+    long bytes = (long) CHANGED_MEBIBYTES * SeededVolumes.MIB * percent / 100;
+    LiveGroup.RunningCommand command =
         switch (operation) {
           case "hash" -> {
             group.runChecked("volume", "reset", "vol0", "--yes");
@@ -113,10 +114,10 @@ class KilledCopiesIT {
             yield group.start("retention", "apply", "vol0");
           }
         };
-    Transfers.awaitSent(
+    TransferProbe.awaitSent(
         group, operation.equals("hash") ? "s0/storage" : "a0/archive", "vol0", bytes, command);
     group.kill(party);
-    LiveGroup.Ran answer = command.await();
+    LiveGroup.CommandResult answer = command.await();
     assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     if (operation.equals("hash")) remember(answer.json().path("gid").asLong());
     awaitQuiet();
@@ -133,7 +134,7 @@ class KilledCopiesIT {
 
   private boolean isQuiet() throws InterruptedException {
     if (group.backstay("status").exitCode() != 0) return false;
-    LiveGroup.Ran runs = group.backstay("run", "list", "--open");
+    LiveGroup.CommandResult runs = group.backstay("run", "list", "--open");
     if (runs.exitCode() != 0 || !runs.json().isEmpty()) return false;
     JsonNode shown = group.backstay("volume", "show", "vol0").json();
     return shown.at("/volume/nbdUri").asText().contains("?");
@@ -142,7 +143,7 @@ class KilledCopiesIT {
   /** Retries, because the killed server may still be starting. */
   private JsonNode pointsOnceItServes(String archive) throws InterruptedException {
     String[] list = {"point", "list", "vol0", "--archive", archive};
-    LiveGroup.Ran answer = group.backstay(list);
+    LiveGroup.CommandResult answer = group.backstay(list);
     while (answer.exitCode() == ErrorCode.UNREACHABLE.exitCode()) {
       Env.system().sleep(LiveGroup.QUERY_INTERVAL);
       answer = group.backstay(list);

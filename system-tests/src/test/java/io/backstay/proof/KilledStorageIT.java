@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Env;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("kill")
 class KilledStorageIT {
-  private static final int KILLS = Sample.isSoak() ? 20 : 3;
+  private static final int KILLS = CaseSampler.isSoak() ? 20 : 3;
   private static final String POSTGRES =
       "setpriv --reuid postgres --regid postgres --clear-groups ";
 
@@ -38,7 +38,7 @@ class KilledStorageIT {
   void start(@TempDir Path made) throws IOException, InterruptedException {
     Prerequisites.requirePrograms("nbdkit", "nbdfuse", "fio");
     directory = made;
-    group = LiveGroup.launched(directory.resolve("group"));
+    group = LiveGroup.create(directory.resolve("group"));
   }
 
   /** Serves a new volume, and returns its address. */
@@ -122,22 +122,22 @@ class KilledStorageIT {
     Prerequisites.requireRoot();
     String uri = volume("pg", "2G");
     Path own = Files.createDirectory(directory.resolve("pg"));
-    NbdDisk.out("chmod a+rx %s %s".formatted(directory, own));
-    String bin = NbdDisk.out("ls -d /usr/lib/postgresql/*/bin | tail -1").strip() + "/";
+    NbdDisk.shellOutput("chmod a+rx %s %s".formatted(directory, own));
+    String bin = NbdDisk.shellOutput("ls -d /usr/lib/postgresql/*/bin | tail -1").strip() + "/";
     try (NbdDisk disk = NbdDisk.reconnecting(own, uri)) {
       String loop = disk.attach();
       Path mounted = Files.createDirectory(own.resolve("mounted"));
-      NbdDisk.out("mkfs.ext4 -q %s && mount %s %s".formatted(loop, loop, mounted));
+      NbdDisk.shellOutput("mkfs.ext4 -q %s && mount %s %s".formatted(loop, loop, mounted));
       Path data = mounted.resolve("data");
-      NbdDisk.out("install -d -o postgres -g postgres -m 700 " + data);
+      NbdDisk.shellOutput("install -d -o postgres -g postgres -m 700 " + data);
       String connect = " -h %s postgres".formatted(data);
-      NbdDisk.out(POSTGRES + bin + "initdb -A trust -D " + data);
+      NbdDisk.shellOutput(POSTGRES + bin + "initdb -A trust -D " + data);
       String options = "-k %s -c listen_addresses=".formatted(data);
-      NbdDisk.out(
+      NbdDisk.shellOutput(
           POSTGRES
               + bin
               + "pg_ctl -w -D %s -o '%s' -l %s start".formatted(data, options, data + "/log"));
-      NbdDisk.out(POSTGRES + bin + "pgbench -i -s 2" + connect);
+      NbdDisk.shellOutput(POSTGRES + bin + "pgbench -i -s 2" + connect);
 
       Process bench =
           new ProcessBuilder(
@@ -154,7 +154,7 @@ class KilledStorageIT {
       bench.waitFor();
 
       String sums =
-          NbdDisk.out(
+          NbdDisk.shellOutput(
               POSTGRES
                   + bin
                   + "psql -At -c 'select count(*) from (select sum(abalance) s from"
@@ -163,9 +163,9 @@ class KilledStorageIT {
                   + " pgbench_history) x'"
                   + connect);
       assertThat(sums.strip()).as("all four sums are one").isEqualTo("1");
-      NbdDisk.out(POSTGRES + bin + "pg_ctl -w -D %s -m fast stop".formatted(data));
-      NbdDisk.out("umount " + mounted);
-      assertThat(NbdDisk.out("e2fsck -fn " + loop)).contains("Pass 5");
+      NbdDisk.shellOutput(POSTGRES + bin + "pg_ctl -w -D %s -m fast stop".formatted(data));
+      NbdDisk.shellOutput("umount " + mounted);
+      assertThat(NbdDisk.shellOutput("e2fsck -fn " + loop)).contains("Pass 5");
     }
   }
 }

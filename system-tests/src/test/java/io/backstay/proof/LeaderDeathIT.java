@@ -33,7 +33,7 @@ class LeaderDeathIT {
   private final List<Long> epochs = new ArrayList<>();
 
   @Test
-  void oneCallOutlastsEachElectionAndNoEpochIsGivenTwice(@TempDir Path scratch) throws Exception {
+  void oneCallOutlastsEachElectionAndNoEpochIsIssuedTwice(@TempDir Path scratch) throws Exception {
     Prerequisites.requireTemporal();
     try (LiveGroup first = new LiveGroup(scratch.resolve("group"))) {
       ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Env;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,20 +29,20 @@ class LostHostsIT {
   private static final Duration CUT = Duration.ofSeconds(15);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Duration REPAIRED_MAX = Duration.ofMinutes(8);
-  private static final String PASS = "echo 'a long passphrase' >pass";
+  private static final String WRITE_PASSPHRASE = "echo 'a long passphrase' >pass";
 
-  private final Random random = new Random(Sample.seed());
+  private final Random random = new Random(CaseSampler.seed());
   private final List<HostVolume> volumes = new ArrayList<>();
   @TempDir private Path scratch;
   private RealHosts hosts;
 
-  private interface Part {
+  private interface Phase {
     void run() throws IOException, InterruptedException;
   }
 
-  private static void timed(String what, Part part) throws IOException, InterruptedException {
+  private static void timed(String what, Phase phase) throws IOException, InterruptedException {
     long begun = Env.system().nanoTime();
-    part.run();
+    phase.run();
     System.out.printf("| %s | %d s |%n", what, (Env.system().nanoTime() - begun) / 1_000_000_000);
   }
 
@@ -51,7 +51,7 @@ class LostHostsIT {
   void everyAcknowledgedByteSurvivesEachLoss() throws Exception {
     try (RealHosts all = RealHosts.fresh(scratch, "h1", "h2", "h3", "h4", OPERATORS)) {
       hosts = all;
-      hosts.givePackage("h1", "h2", "h3", "h4", OPERATORS);
+      hosts.copyPackage("h1", "h2", "h3", "h4", OPERATORS);
       timed("from apt install to the first restorable point", this::install);
       String all3 = "--storages 1 --proxies 1 --archives 1 --location datacenter=north";
       timed("a second host joins", () -> join("h2", all3));
@@ -92,7 +92,7 @@ class LostHostsIT {
             "h1",
             List.of(
                 "test -e pass || { %s; backstay kit write kit --passphrase-file pass >&2; }"
-                    .formatted(PASS),
+                    .formatted(WRITE_PASSPHRASE),
                 "backstay host invite %s %s".formatted(host, servers)));
     hosts.succeed(
         host,
@@ -104,7 +104,7 @@ class LostHostsIT {
   private void addOperator() throws IOException, InterruptedException {
     hosts.succeed(
         "h1", List.of("backstay group operator add alice --to /alice", "tar -C / -cf /keys alice"));
-    Files.copy(hosts.at("h1", "/keys"), hosts.at(OPERATORS, "/keys"));
+    Files.copy(hosts.pathOn("h1", "/keys"), hosts.pathOn(OPERATORS, "/keys"));
     asOperator(
         "apt-get install --yes --no-install-recommends /backstay.deb",
         "tar -C / -xf /keys",
@@ -125,9 +125,9 @@ class LostHostsIT {
   private void awaitHealthy(String host) throws IOException, InterruptedException {
     long end = Env.system().nanoTime() + REPAIRED_MAX.toNanos();
     while (true) {
-      RealHosts.Answer answer = hosts.run(host, "backstay doctor");
-      if (answer.exit() == 0) break;
-      assertThat(Env.system().nanoTime()).as("%s", answer).isLessThan(end);
+      RealHosts.CommandResult commandResult = hosts.run(host, "backstay doctor");
+      if (commandResult.exit() == 0) break;
+      assertThat(Env.system().nanoTime()).as("%s", commandResult).isLessThan(end);
       Env.system().sleep(POLL_INTERVAL);
     }
     for (HostVolume volume : volumes) volume.awaitProtected();
@@ -171,10 +171,10 @@ class LostHostsIT {
   private void replace(HostVolume lost) throws IOException, InterruptedException {
     Instant at = lose("h2", lost);
     hosts.succeed("up", "h2");
-    hosts.givePackage("h2");
+    hosts.copyPackage("h2");
     join("h2", "");
     hosts.succeed("h1", List.of("backstay recover run --yes"));
-    missing(lost.assertCameBack(at, "h1"));
+    missing(lost.assertRecovered(at, "h1"));
   }
 
   /** The first host has the catalog, the keys and Temporal. */
@@ -182,8 +182,11 @@ class LostHostsIT {
     Instant at = lose("h1", lost);
     hosts.succeed(
         "h2",
-        List.of(PASS, "backstay kit restore --passphrase-file pass", "backstay recover run --yes"));
-    missing(lost.assertCameBack(at, "h2"));
+        List.of(
+            WRITE_PASSPHRASE,
+            "backstay kit restore --passphrase-file pass",
+            "backstay recover run --yes"));
+    missing(lost.assertRecovered(at, "h2"));
   }
 
   private Instant lose(String host, HostVolume itsVolume) throws IOException, InterruptedException {

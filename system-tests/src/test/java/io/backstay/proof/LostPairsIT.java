@@ -55,7 +55,7 @@ class LostPairsIT {
     Prerequisites.requirePrograms("qemu-io");
     directory = given;
     group =
-        LiveGroup.launched(
+        LiveGroup.create(
             directory.resolve("g"), "--storages", "2", "--proxies", "2", "--archives", "2");
     for (String volume : volumes()) {
       group.runChecked(
@@ -147,10 +147,11 @@ class LostPairsIT {
   void oneRunRecoversEverythingThatACopyHad(String volume) throws Exception {
     boolean losesHistory = volume.equals("a0-a1");
 
-    LiveGroup.Ran recovery = group.backstay("recover", "run", volume, "--yes", "--max-wait", "2m");
+    LiveGroup.CommandResult recovery =
+        group.backstay("recover", "run", volume, "--yes", "--max-wait", "2m");
 
     // Findings about this host, such as a disk that other programs fill, do not count.
-    LiveGroup.Ran doctor = group.backstay("doctor", volume);
+    LiveGroup.CommandResult doctor = group.backstay("doctor", volume);
     assertThat(recovery.json().path("proven").asBoolean(true)).as("%s", recovery).isTrue();
     assertThat(recovery.exitCode()).as("%s%n%s", recovery, doctor).isIn(0, 10);
     assertThat(doctor.json().findValuesAsText("volume"))

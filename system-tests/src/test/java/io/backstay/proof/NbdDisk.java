@@ -65,7 +65,7 @@ final class NbdDisk implements AutoCloseable {
     Path mount = Files.createDirectory(directory.resolve("m"));
     start("nbdfuse", mount.resolve("disk").toString(), uri());
     awaitServed(mount.resolve("disk"));
-    loop = out("losetup -f --show " + mount.resolve("disk")).strip();
+    loop = shellOutput("losetup -f --show " + mount.resolve("disk")).strip();
     return loop;
   }
 
@@ -89,7 +89,7 @@ final class NbdDisk implements AutoCloseable {
    * Runs a shell command that must succeed, and returns its output. Some commands run as another
    * user, who may not enter the directory of the tests.
    */
-  static String out(String command) throws IOException, InterruptedException {
+  static String shellOutput(String command) throws IOException, InterruptedException {
     Process process =
         new ProcessBuilder("bash", "-c", command)
             .directory(new File("/"))
@@ -105,7 +105,7 @@ final class NbdDisk implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     if (!loop.isEmpty()) {
-      out("losetup -d %s; umount %s/m".formatted(loop, directory));
+      shellOutput("losetup -d %s; umount %s/m".formatted(loop, directory));
     }
     for (Process process : processes.reversed()) {
       process.destroy();

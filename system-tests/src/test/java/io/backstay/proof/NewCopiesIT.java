@@ -24,9 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 class NewCopiesIT {
   @Test
   void theVolumesOfALostArchiveGetANewCopy(@TempDir Path directory) throws Exception {
-    Path source = Volumes.make(directory.resolve("plain.img"), 8, 1);
+    Path source = SeededVolumes.create(directory.resolve("plain.img"), 8, 1);
     try (LiveGroup group =
-            LiveGroup.launched(directory.resolve("group"), "--archives", "3", "--test");
+            LiveGroup.create(directory.resolve("group"), "--archives", "3", "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3)) {
       volume.backUp();
       group.runChecked(
@@ -63,7 +63,8 @@ class NewCopiesIT {
           .contains("replicas-rebuilding", "2 of 3 archives do not answer");
 
       LiveGroup.signal("CONT", hanging);
-      Await.slowlyUntil("a copy has begun", () -> Files.exists(volume.at("a2", "archive")));
+      Await.slowlyUntil(
+          "a copy has begun", () -> Files.exists(volume.directoryAt("a2", "archive")));
       group.kill("w0");
       group.kill("temporal");
       Await.slowlyUntil(
@@ -72,10 +73,10 @@ class NewCopiesIT {
       assertThat(volume.status().path("primary").asText()).isEqualTo("a0");
       Path restored = directory.resolve("restored.img");
       group.runChecked("restore", "plain", "--archive", "a2", "--to", restored.toString());
-      Volumes.assertSameBytes(source, restored);
+      SeededVolumes.assertSameBytes(source, restored);
       volume.writes().pause();
       long end = volume.snapshot("after-the-repair");
-      volume.await("a2 follows the log", () -> volume.newest("a2") >= end);
+      volume.await("a2 follows the log", () -> volume.newestGid("a2") >= end);
       volume.assertWritten(
           Instant.MAX, volume.restore("--gid", "" + end, "--archive", "a2").image());
       assertThat(group.runChecked("repair", "start").path("copied")).isEmpty();

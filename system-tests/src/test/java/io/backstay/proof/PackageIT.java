@@ -17,7 +17,7 @@ class PackageIT {
   @Test
   void aFreshHostHasARestorablePointAndRestartsItsGroup() throws Exception {
     try (RealHosts hosts = RealHosts.fresh(scratch, "h1")) {
-      hosts.givePackage("h1");
+      hosts.copyPackage("h1");
       String first =
           hosts.succeed(
               "h1",

@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.bucket.LiveStore;
+import io.backstay.bucket.LocalS3Server;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -32,7 +32,7 @@ class PackagedBucketIT {
   @Test
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void aJoinedHostUploadsAndAFreshHostRestores() throws Exception {
-    String weed = LiveStore.program("weed");
+    String weed = LocalS3Server.program("weed");
     try (RealHosts hosts = RealHosts.fresh(scratch, "h1", "h2", "h3")) {
       startStore(hosts, weed);
       join(hosts);
@@ -62,7 +62,7 @@ class PackagedBucketIT {
       hosts.succeed("wipe", "h1");
       hosts.succeed("wipe", "h2");
       hosts.succeed("up", "h1");
-      hosts.givePackage("h1");
+      hosts.copyPackage("h1");
       hosts.succeed("copy", scratch.resolve("store.pem").toString(), "h1:/store.pem");
       hosts.succeed(
           "h1",
@@ -92,13 +92,13 @@ class PackagedBucketIT {
             "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=h3 -addext subjectAltName=DNS:h3 -keyout /store.key -out /store.pem",
             "systemd-run -E AWS_ACCESS_KEY_ID=access -E AWS_SECRET_ACCESS_KEY=secret /weed server -dir=/store -ip=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=50 -s3 -s3.ip.bind=0.0.0.0 -s3.port.iceberg=0 -s3.cert.file=/store.pem -s3.key.file=/store.key",
             "timeout 120 sh -c 'until echo s3.bucket.create -name backups -withLock | /weed shell -master 127.0.0.1:9333 && echo s3.bucket.list | /weed shell -master 127.0.0.1:9333 | grep backups; do :; done'"));
-    Path certificate = Files.copy(hosts.at("h3", "/store.pem"), scratch.resolve("store.pem"));
+    Path certificate = Files.copy(hosts.pathOn("h3", "/store.pem"), scratch.resolve("store.pem"));
     for (String host : List.of("h1", "h2"))
       hosts.succeed("copy", certificate.toString(), host + ":/store.pem");
   }
 
   private static void join(RealHosts hosts) throws Exception {
-    hosts.givePackage("h1", "h2");
+    hosts.copyPackage("h1", "h2");
     for (String host : List.of("h1", "h2")) hosts.succeed(host, List.of(INSTALL));
     String invitation =
         hosts.succeed(

@@ -66,7 +66,7 @@ class PackagedPoolIT {
   }
 
   private static void join(RealHosts hosts) throws Exception {
-    hosts.givePackage("h1", "h2");
+    hosts.copyPackage("h1", "h2");
     for (String host : List.of("h1", "h2"))
       hosts.succeed(host, List.of("apt-get install --yes --no-install-recommends /backstay.deb"));
     String invitation =

@@ -52,7 +52,7 @@ final class RealHosts implements AutoCloseable {
    *
    * @param packages Debian packages, separated by spaces
    */
-  static RealHosts with(Path scratch, String packages, String... hosts)
+  static RealHosts withPackages(Path scratch, String packages, String... hosts)
       throws IOException, InterruptedException {
     return up(scratch, false, packages, hosts);
   }
@@ -74,7 +74,7 @@ final class RealHosts implements AutoCloseable {
     }
   }
 
-  record Answer(String line, int exit, String out, String err) {
+  record CommandResult(String line, int exit, String out, String err) {
     @Override
     public String toString() {
       return "%s%nexit %d%n%s%s".formatted(line, exit, out, err);
@@ -82,7 +82,7 @@ final class RealHosts implements AutoCloseable {
   }
 
   /** Runs shell lines, stopping at the first one that fails. */
-  Answer run(String host, String... lines) throws IOException, InterruptedException {
+  CommandResult run(String host, String... lines) throws IOException, InterruptedException {
     if (!seeBuild) {
       String installed = "set -e\nexport BACKSTAY_NO_TRAINING=1\n" + String.join("\n", lines);
       return call("run", host, "bash", "-c", installed);
@@ -110,12 +110,12 @@ final class RealHosts implements AutoCloseable {
     succeeded(call(arguments));
   }
 
-  private static String succeeded(Answer answer) {
-    if (answer.exit() != 0) throw new AssertionError(answer.toString());
-    return answer.out();
+  private static String succeeded(CommandResult commandResult) {
+    if (commandResult.exit() != 0) throw new AssertionError(commandResult.toString());
+    return commandResult.out();
   }
 
-  private Answer call(String... arguments) throws IOException, InterruptedException {
+  private CommandResult call(String... arguments) throws IOException, InterruptedException {
     List<String> line = new ArrayList<>(List.of(script.toString()));
     line.addAll(Arrays.asList(arguments));
     Path out = Files.createTempFile(scratch, "out", "");
@@ -126,7 +126,7 @@ final class RealHosts implements AutoCloseable {
     builder.environment().put("HOSTS_PACKAGES", packages);
     if (seeBuild) builder.environment().put("HOSTS_BIND", seen());
     int exit = builder.start().waitFor();
-    return new Answer(
+    return new CommandResult(
         arguments[arguments.length - 1], exit, Files.readString(out), Files.readString(err));
   }
 
@@ -144,14 +144,14 @@ final class RealHosts implements AutoCloseable {
   }
 
   /** The path of a running host's file, as seen from this host. It changes with each boot. */
-  Path at(String host, String path) throws IOException {
+  Path pathOn(String host, String path) throws IOException {
     Path hosts = Path.of("/var", "tmp", name); // system-tests/rigs/hosts
     String pid = Files.readString(hosts.resolve(host).resolve("pid")).strip();
     return Path.of("/proc", pid, "root" + path);
   }
 
   /** Copies a Debian package of the current build to these hosts, as /backstay.deb. */
-  void givePackage(String... onHosts) throws IOException, InterruptedException {
+  void copyPackage(String... onHosts) throws IOException, InterruptedException {
     if (made.isEmpty()) made = Optional.of(makePackage(false));
     for (String host : onHosts) succeed("copy", made.get().toString(), host + ":/backstay.deb");
   }

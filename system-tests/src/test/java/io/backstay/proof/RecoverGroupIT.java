@@ -20,9 +20,9 @@ class RecoverGroupIT {
   @TempDir private Path directory;
 
   private LiveGroup start(List<String> volumes) throws Exception {
-    LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
+    LiveGroup group = LiveGroup.create(directory.resolve("group"), "--archives", "2");
     for (String volume : volumes) {
-      Path disk = Volumes.make(directory.resolve(volume), 4, volume.hashCode());
+      Path disk = SeededVolumes.create(directory.resolve(volume), 4, volume.hashCode());
       group.runChecked(
           "volume",
           "add",
@@ -53,7 +53,7 @@ class RecoverGroupIT {
   void aRecoveryOfSeveralVolumesOutlivesItsCommandTheWorkerAndTemporal() throws Exception {
     try (LiveGroup group = start(VOLUMES)) {
       group.loseServer("a0");
-      LiveGroup.Running command = group.start("recover", "run", "--yes");
+      LiveGroup.RunningCommand command = group.start("recover", "run", "--yes");
       Await.until(
           "the volumes are being recovered",
           () -> group.runJson("run", "show", "recover/vol0").exitCode() == 0);
@@ -69,7 +69,7 @@ class RecoverGroupIT {
       assertThat(state(group, "recover-group")).isEqualTo("RUNNING");
       LiveGroup.signal("CONT", source);
 
-      JsonNode result = group.backstay("run", "wait", "recover-group").fitting("recover-run");
+      JsonNode result = group.backstay("run", "wait", "recover-group").successJson("recover-run");
       assertThat(result.path("recovered")).hasSize(VOLUMES.size());
       for (String volume : VOLUMES) assertRestorable(group, volume);
     }

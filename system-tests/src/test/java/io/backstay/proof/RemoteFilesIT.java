@@ -18,7 +18,7 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -76,7 +76,7 @@ class RemoteFilesIT {
             .toString();
 
     first =
-        LiveGroup.launched(
+        LiveGroup.create(
             directory.resolve("h1"),
             "--gateways",
             "1",
@@ -153,30 +153,32 @@ class RemoteFilesIT {
     JsonNode answer =
         Cbor.jsonMapper()
             .readTree(http.send(request.build(), HttpResponse.BodyHandlers.ofString()).body());
-    assertThat(Schema.of(schema).misfits(answer)).as("%s", answer).isEmpty();
+    assertThat(SchemaValidator.of(schema).violations(answer)).as("%s", answer).isEmpty();
     return answer;
   }
 
   @Test
-  void filesAreReadOnEveryHostAndOnAnOperatorsMachine() {
+  void filesAreReadOnEveryHostAndOnAnOperatorsWorkstation() {
     for (LiveGroup host : List.of(first, joined, operator)) {
       assertThat(
-              host.backstay("file", "list", "v", "/").fitting("file-list").findValuesAsText("path"))
+              host.backstay("file", "list", "v", "/")
+                  .successJson("file-list")
+                  .findValuesAsText("path"))
           .contains("a.txt");
       Path to = directory.resolve("from-" + host.directory().getFileName());
-      host.backstay("file", "get", "v", "/a.txt", "--to", to.toString()).fitting("file-get");
+      host.backstay("file", "get", "v", "/a.txt", "--to", to.toString()).successJson("file-get");
       assertThat(to.resolve("a.txt")).hasContent("hello");
     }
   }
 
   @Test
-  void aPointIsRestoredToAnOperatorsMachine() {
+  void aPointIsRestoredToAnOperatorsWorkstation() {
     Path to = directory.resolve("restored");
     operator
         .backstay("restore", "v", "--to", to.toString(), "--dry-run")
-        .fitting("restore-dry-run");
+        .successJson("restore-dry-run");
     assertThat(to).doesNotExist();
-    operator.backstay("restore", "v", "--to", to.toString()).fitting("restore");
+    operator.backstay("restore", "v", "--to", to.toString()).successJson("restore");
     assertThat(to).hasSameBinaryContentAs(disk);
     assertThat(operator.backstay("restore", "v", "--to", to.toString()).exitCode()).isEqualTo(4);
     operator.runChecked("restore", "v", "--to", to.toString(), "--overwrite", "--yes");
@@ -199,20 +201,20 @@ class RemoteFilesIT {
             first
                 .runChecked("group", "log")
                 .valueStream()
-                .anyMatch(one ->
-                    one.path("user").asText().startsWith("bob (pass")
-                        && one.path("command").asText().equals("download v --gid 0 /a.txt")));
+                .anyMatch(entry ->
+                    entry.path("user").asText().startsWith("bob (pass")
+                        && entry.path("command").asText().equals("download v --gid 0 /a.txt")));
   }
 
   /** A stolen gateway makes none of its own checks. */
   @Test
-  void theArchiveItselfChecksThePassAlsoDuringADownload() throws Exception {
+  void theArchiveItselfChecksTheTokenAlsoDuringADownload() throws Exception {
     ServerConfig stolen = ServerConfig.read(first.layout().configFile("g0"));
     String address =
         first
             .runChecked("server", "list")
             .valueStream()
-            .filter(one -> one.path("name").asText().equals("a1"))
+            .filter(server -> server.path("name").asText().equals("a1"))
             .findFirst()
             .orElseThrow()
             .path("address")
@@ -222,20 +224,21 @@ class RemoteFilesIT {
           new GroupDialer(
               network,
               new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Env.system()));
-      assertThat(refusal(dialer.dial("a1", address), Optional.empty(), () -> {}))
+      assertThat(downloadError(dialer.dial("a1", address), Optional.empty(), () -> {}))
           .contains("requires an operator key or a pass");
       assertThat(
-              refusal(dialer.dial("a1", address), signed(token("see", "--may", "see")), () -> {}))
+              downloadError(
+                  dialer.dial("a1", address), signed(token("see", "--may", "see")), () -> {}))
           .contains("does not include");
       assertThat(
-              refusal(
+              downloadError(
                   dialer.dial("a1", address),
                   signed(token("other", "--may", "files", "--volumes", "w*")),
                   () -> {}))
           .contains("does not cover");
       JsonNode token = token("eve", "--may", "files");
       assertThat(
-              refusal(
+              downloadError(
                   dialer.dial("a1", address),
                   signed(token),
                   () ->
@@ -250,13 +253,13 @@ class RemoteFilesIT {
   }
 
   /** Downloads the point so slowly that it would take minutes, and returns why that was refused. */
-  private static String refusal(Channel channel, Optional<SignedContent> pass, Runnable onceBegun)
-      throws Exception {
+  private static String downloadError(
+      Channel channel, Optional<SignedContent> token, Runnable onceBegun) throws Exception {
     try (channel) {
       channel.send(
           Frame.of(
               new Message.OpenFiles(
-                  "v", 0, pass, Message.OpenFiles.Mode.IMAGE, Optional.empty(), "", 300_000)));
+                  "v", 0, token, Message.OpenFiles.Mode.IMAGE, Optional.empty(), "", 300_000)));
       while (true) {
         Frame frame = channel.receive();
         frame.payload().close();

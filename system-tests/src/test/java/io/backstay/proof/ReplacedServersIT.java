@@ -38,7 +38,7 @@ class ReplacedServersIT {
   void start(@TempDir Path made) throws Exception {
     directory = made;
     group =
-        LiveGroup.launched(
+        LiveGroup.create(
             directory.resolve("group"), "--storages", "2", "--proxies", "2", "--archives", "2");
     volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3, "--server", "s0");
     group.runChecked("volume", "standby", "add", "vol0", "--server", "s1");
@@ -60,7 +60,8 @@ class ReplacedServersIT {
     for (String server : List.of("p0", "a1", "s1", "a0", "p1", "s0")) {
       long begun = System.nanoTime();
       lose(server);
-      List<String> treated = Doctor.heal(group, "writes that your RAID did not send to s1");
+      List<String> treated =
+          DoctorRemedyRunner.heal(group, "writes that your RAID did not send to s1");
       if (server.startsWith("s")) volume.addStorage(server);
       System.out.printf("%s: %s, %.0f s%n", server, treated, (System.nanoTime() - begun) / 1e9);
       assertThat(treated).isNotEmpty();
@@ -112,15 +113,15 @@ class ReplacedServersIT {
 
   private void replace(String what, String old, String next, String... command) throws Exception {
     long begun = System.nanoTime();
-    LiveGroup.Running running = group.start(command);
+    LiveGroup.RunningCommand running = group.start(command);
     if (next.startsWith("p"))
       while (!volume.status().path("proxies").toString().contains(next)
           && running.process().isAlive()) Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     else
-      Transfers.awaitSent(
+      TransferProbe.awaitSent(
           group, next + "/" + (next.startsWith("s") ? "storage" : "archive"), "vol0", 0, running);
     group.kill(next);
-    LiveGroup.Ran answer = running.await();
+    LiveGroup.CommandResult answer = running.await();
     assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     System.out.printf("%s: %s by %s, %.0f s%n", what, old, next, (System.nanoTime() - begun) / 1e9);
   }

@@ -40,7 +40,7 @@ class SeveralHostsIT {
       assertThat(hosts.succeed("h2", List.of("backstay join " + line)))
           .contains("h2 belongs to group", "archive a1 at h2:177", "worker w1 at h2:177");
 
-      RealHosts.Answer other = hosts.run("h2", "backstay --dir $PWD/other join " + line);
+      RealHosts.CommandResult other = hosts.run("h2", "backstay --dir $PWD/other join " + line);
       assertThat(other.exit()).as("another key: %s", other).isEqualTo(12);
       assertThat(other.err()).doesNotContain(line);
 
@@ -51,10 +51,10 @@ class SeveralHostsIT {
               "kill -KILL $(pgrep -f 'configs/[w]0.json')",
               "backstay replicate vol0 --to a1",
               "kill -CONT $(pgrep -f '[s]erver supervise')"));
-      RealHosts.Answer needed = hosts.run("h1", "backstay host remove h2");
+      RealHosts.CommandResult needed = hosts.run("h1", "backstay host remove h2");
       assertThat(needed.err()).contains("1 volumes depend on it: vol0", "server drain a1");
       hosts.succeed("kill", "h2");
-      RealHosts.Answer lost = hosts.run("h1", "backstay doctor");
+      RealHosts.CommandResult lost = hosts.run("h1", "backstay doctor");
       assertThat(lost.out())
           .contains("a1: archive-unreachable", "ssh h2 backstay up", "h2: invitation-misused");
 
@@ -73,7 +73,7 @@ class SeveralHostsIT {
       assertThat(hosts.succeed("h2", List.of("sha256sum <disk.img"))).isEqualTo(bytes);
 
       hosts.succeed("up", "h1");
-      RealHosts.Answer former = hosts.run("h1", "backstay up");
+      RealHosts.CommandResult former = hosts.run("h1", "backstay up");
       assertThat(former.exit()).as("two catalogs: %s", former).isEqualTo(4);
       assertThat(former.err()).contains("another host has taken over");
     }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Sample;
-import io.backstay.twin.Schema;
+import io.backstay.twin.CaseSampler;
+import io.backstay.twin.SchemaValidator;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,9 +26,9 @@ class SimulatedFailuresIT {
 
   @Test
   void simulatedFailuresEndAndNothingIsLost(@TempDir Path directory) throws Exception {
-    long seed = Sample.seed();
+    long seed = CaseSampler.seed();
     System.out.println("seed=" + seed);
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--test");
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"), "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0"), seed)) {
       volume.writes().writeInterval(REST);
       volume.backUp();
@@ -56,7 +56,7 @@ class SimulatedFailuresIT {
       group.runChecked("drill", "end");
       awaitEnd(group, volume);
 
-      volume.end();
+      volume.stopAndAwaitArchives();
       volume.assertImagesAreWhatWasWritten(IMAGES, new Random(seed));
     }
   }
@@ -65,7 +65,7 @@ class SimulatedFailuresIT {
     List<String> line = new ArrayList<>(List.of("drill"));
     line.addAll(List.of(failure));
     JsonNode answer = group.runChecked(line.toArray(String[]::new));
-    assertThat(Schema.of("drill-list").misfits(answer)).isEmpty();
+    assertThat(SchemaValidator.of("drill-list").violations(answer)).isEmpty();
     assertThat(answer.path("simulated")).as("%s", answer).hasSize(1);
     assertThat(kinds(group)).contains("simulated-failure");
   }

@@ -32,7 +32,7 @@ class SmallFilesIT {
 
   @BeforeAll
   void start(@TempDir Path directory) throws IOException, InterruptedException {
-    group = LiveGroup.launched(directory.resolve("group"));
+    group = LiveGroup.create(directory.resolve("group"));
     group.runChecked("volume", "add", "vol0", "--kind", "logged", "--size", "16M");
     group.runChecked("backup", "full", "vol0");
     while (!Files.exists(at("servers/a0/recovery.kit"))
@@ -71,7 +71,7 @@ class SmallFilesIT {
     group.kill("c0"); // The next log has no entries.
     group.runChecked("up");
     try (Stream<Path> files = Files.list(at("servers/c0/catalog"))) {
-      for (Path file : files.filter(one -> one.toString().contains("snapshot")).toList())
+      for (Path file : files.filter(path -> path.toString().contains("snapshot")).toList())
         Files.delete(file);
     }
     group.kill("c0");

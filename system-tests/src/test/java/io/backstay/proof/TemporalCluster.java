@@ -47,7 +47,8 @@ final class TemporalCluster implements AutoCloseable {
    * @param group the authority of the group that uses the cluster
    */
   static TemporalCluster start(Path directory, Path group) throws Exception {
-    String programs = NbdDisk.out("ls -d /usr/lib/postgresql/*/bin 2>/dev/null | tail -1").strip();
+    String programs =
+        NbdDisk.shellOutput("ls -d /usr/lib/postgresql/*/bin 2>/dev/null | tail -1").strip();
     assertFalse(programs.isEmpty(), "PostgreSQL is missing");
     TemporalCluster cluster = new TemporalCluster(directory, programs + "/", free(), free());
     Files.createDirectories(directory);
@@ -97,13 +98,13 @@ final class TemporalCluster implements AutoCloseable {
   private void makeDatabases() throws Exception {
     Path data = directory.resolve("data");
     if (isRoot()) {
-      NbdDisk.out("chmod a+rx %s %s".formatted(directory.getParent(), directory));
-      NbdDisk.out("install -d -o postgres -g postgres -m 700 " + data);
+      NbdDisk.shellOutput("chmod a+rx %s %s".formatted(directory.getParent(), directory));
+      NbdDisk.shellOutput("install -d -o postgres -g postgres -m 700 " + data);
     }
-    NbdDisk.out(asUser + programs + "initdb --no-sync -A trust -U temporal -D " + data);
+    NbdDisk.shellOutput(asUser + programs + "initdb --no-sync -A trust -U temporal -D " + data);
     startDatabase();
     for (String name : List.of("temporal", "temporal_visibility"))
-      NbdDisk.out(
+      NbdDisk.shellOutput(
           programs + "createdb -h 127.0.0.1 -p %d -U temporal %s".formatted(database, name));
   }
 
@@ -114,7 +115,7 @@ final class TemporalCluster implements AutoCloseable {
             + programs
             + "postgres -D %s -k %s -p %d -c listen_addresses=127.0.0.1"
                 .formatted(data, data, database));
-    NbdDisk.out(
+    NbdDisk.shellOutput(
         "until %spg_isready -q -h 127.0.0.1 -p %d; do sleep 0.1; done"
             .formatted(programs, database));
   }
@@ -142,7 +143,7 @@ final class TemporalCluster implements AutoCloseable {
   }
 
   /** What the server and the database printed. */
-  String printed() throws IOException {
+  String output() throws IOException {
     return Files.readString(directory.resolve("printed"));
   }
 
@@ -157,7 +158,7 @@ final class TemporalCluster implements AutoCloseable {
     processes.clear();
   }
 
-  void startAgain() throws Exception {
+  void restart() throws Exception {
     startDatabase();
     startServer();
   }

@@ -25,11 +25,11 @@ class TemporalClusterIT {
 
   @Test
   void aGroupMovesToAClusterAndItsRunsSurviveServerAndDatabaseCrashes() throws Exception {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"));
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"));
         TemporalCluster cluster =
             TemporalCluster.start(
                 directory.resolve("cluster"), group.directory().resolve("ca/ca.crt"))) {
-      Path disk = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 10);
+      Path disk = SeededVolumes.create(directory.resolve("vol0.img"), MEBIBYTES, 10);
       group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       String[] check = line(cluster.options(), "temporal", "check", cluster.address());
       JsonNode first = group.backstay(check).json();
@@ -42,15 +42,16 @@ class TemporalClusterIT {
           .contains("temporal operator namespace create --namespace backstay-g");
 
       // Running work finishes on the Temporal server where it started.
-      LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
-      Transfers.awaitBackedUp(group, "vol0", 1);
-      LiveGroup.Ran moved =
+      LiveGroup.RunningCommand last =
+          group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
+      TransferProbe.awaitBackedUp(group, "vol0", 1);
+      LiveGroup.CommandResult moved =
           group.backstay(line(cluster.options(), "temporal", "move", cluster.address()));
-      assertThat(moved.exitCode()).as("%s%n%s", moved, cluster.printed()).isZero();
+      assertThat(moved.exitCode()).as("%s%n%s", moved, cluster.output()).isZero();
       assertThat(last.await().exitCode()).isZero();
       assertThat(group.runChecked("temporal", "check").path("findings"))
           .hasSize(6)
-          .noneMatch(one -> one.has("next"));
+          .noneMatch(finding -> finding.has("next"));
       String[] foreign =
           line(
               cluster.options(),
@@ -63,16 +64,17 @@ class TemporalClusterIT {
           .as("a namespace of another group")
           .contains("choose another namespace");
 
-      LiveGroup.Running backup = group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
-      Transfers.awaitBackedUp(group, "vol0", 8 * Volumes.MIB);
+      LiveGroup.RunningCommand backup =
+          group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
+      TransferProbe.awaitBackedUp(group, "vol0", 8 * SeededVolumes.MIB);
       cluster.kill();
       assertThat(group.backstay("doctor").out())
           .contains("temporal-unreachable", cluster.address(), "backstay temporal check");
-      cluster.startAgain();
-      LiveGroup.Ran answer = backup.await();
-      assertThat(answer.exitCode()).as("%s%n%s", answer, cluster.printed()).isZero();
+      cluster.restart();
+      LiveGroup.CommandResult answer = backup.await();
+      assertThat(answer.exitCode()).as("%s%n%s", answer, cluster.output()).isZero();
 
-      Volumes.assertRestores(group, "vol0", disk);
+      SeededVolumes.assertRestores(group, "vol0", disk);
     }
   }
 }

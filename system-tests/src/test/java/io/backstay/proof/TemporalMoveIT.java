@@ -73,11 +73,11 @@ class TemporalMoveIT {
 
   @Test
   void aRunAndItsCommandFollowTheMoveAndLaterRunsSurviveACrashOfTheNewServer() throws Exception {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"))) {
       String address = configure(group.directory().resolve("ca/ca.crt"));
       Process server = serve();
       try {
-        Path disk = Volumes.make(directory.resolve("vol0.img"), MEBIBYTES, 10);
+        Path disk = SeededVolumes.create(directory.resolve("vol0.img"), MEBIBYTES, 10);
         group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
         List<String> there =
             List.of(address, "--name", NAME, "--ca", directory.resolve("ca.crt").toString());
@@ -89,21 +89,23 @@ class TemporalMoveIT {
         assertThat(found.path(2).path("next").asText())
             .contains("temporal operator namespace create --namespace backstay-g");
 
-        LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "1MiB/s");
-        Transfers.awaitBackedUp(group, "vol0", 1);
+        LiveGroup.RunningCommand last =
+            group.start("backup", "full", "vol0", "--rate-limit", "1MiB/s");
+        TransferProbe.awaitBackedUp(group, "vol0", 1);
         group.runChecked(line(there, "temporal", "move", "--encrypt"));
         assertThat(last.await().exitCode()).isZero();
         assertThat(group.runChecked("temporal", "check").path("findings"))
             .hasSize(6)
-            .noneMatch(one -> one.has("next"));
+            .noneMatch(finding -> finding.has("next"));
 
-        LiveGroup.Running backup = group.start("backup", "full", "vol0", "--rate-limit", "8MiB/s");
-        Transfers.awaitBackedUp(group, "vol0", 8 * Volumes.MIB);
+        LiveGroup.RunningCommand backup =
+            group.start("backup", "full", "vol0", "--rate-limit", "8MiB/s");
+        TransferProbe.awaitBackedUp(group, "vol0", 8 * SeededVolumes.MIB);
         server.destroyForcibly().waitFor();
         assertThat(group.backstay("doctor").out())
             .contains("temporal-unreachable", address, "backstay temporal check");
         server = serve();
-        LiveGroup.Ran answer = backup.await();
+        LiveGroup.CommandResult answer = backup.await();
         assertThat(answer.exitCode()).as(answer.toString()).isZero();
 
         JsonNode history =
@@ -118,7 +120,7 @@ class TemporalMoveIT {
             .as("with the key that a new operator got")
             .contains("\"volume\":\"vol0\"");
 
-        Volumes.assertRestores(group, "vol0", disk);
+        SeededVolumes.assertRestores(group, "vol0", disk);
       } finally {
         server.destroyForcibly().waitFor();
       }

@@ -84,7 +84,7 @@ class VmHostDiesIT {
   private RealHosts hosts;
   private String sums;
 
-  private interface Part {
+  private interface Phase {
     void run() throws Exception;
   }
 
@@ -93,13 +93,13 @@ class VmHostDiesIT {
     Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
     Path script =
         Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest").toRealPath();
-    hosts = RealHosts.with(scratch, PACKAGES, "h1", "h2", OPERATOR);
+    hosts = RealHosts.withPackages(scratch, PACKAGES, "h1", "h2", OPERATOR);
     // Restart libvirtd right after the boot. Later, it may be exiting because it is idle, and a
     // restart at that moment can fail.
     for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
     new ProgramRunner(System.getenv("PATH")).run(script.toString(), guest.toString(), "uefi");
     hosts.trainPackage();
-    hosts.givePackage("h1", "h2", OPERATOR);
+    hosts.copyPackage("h1", "h2", OPERATOR);
 
     on(
         "h1",
@@ -110,10 +110,10 @@ class VmHostDiesIT {
     String invitation = on("h1", "backstay host invite h2 --storages 1 --archives 1");
     on("h2", INSTALL, "echo %s | backstay join -".formatted(invitation.strip()));
     on("h1", "backstay group operator add alice --to /alice", "tar -C / -cf /keys alice");
-    Files.copy(hosts.at("h1", "/keys"), hosts.at(OPERATOR, "/keys"));
+    Files.copy(hosts.pathOn("h1", "/keys"), hosts.pathOn(OPERATOR, "/keys"));
     on(OPERATOR, INSTALL, "tar -C / -xf /keys");
-    Files.copy(guest.resolve("uefi.qcow2"), hosts.at("h2", IMAGES + "/web.qcow2"));
-    Files.writeString(hosts.at("h2", "/web.xml"), GUEST);
+    Files.copy(guest.resolve("uefi.qcow2"), hosts.pathOn("h2", IMAGES + "/web.qcow2"));
+    Files.writeString(hosts.pathOn("h2", "/web.xml"), GUEST);
     on(
         "h2",
         "head -c 1M /dev/urandom >%s/seed.iso".formatted(IMAGES),
@@ -154,11 +154,11 @@ class VmHostDiesIT {
   private boolean hasMoment(String archive) throws Exception {
     Set<String> newest = new HashSet<>();
     for (String target : List.of("vda", "vdb", "definition")) {
-      RealHosts.Answer answer =
+      RealHosts.CommandResult commandResult =
           asOperator("point list web-%s --archive %s".formatted(target, archive));
-      if (answer.exit() != 0) return false;
+      if (commandResult.exit() != 0) return false;
       newest.add(
-          Cbor.jsonMapper().readTree(answer.out()).findValuesAsText("time").stream()
+          Cbor.jsonMapper().readTree(commandResult.out()).findValuesAsText("time").stream()
               .max(Comparator.naturalOrder())
               .orElse(target));
     }
@@ -351,7 +351,8 @@ class VmHostDiesIT {
     return hosts.succeed(host, List.of(lines));
   }
 
-  private RealHosts.Answer asOperator(String command) throws IOException, InterruptedException {
+  private RealHosts.CommandResult asOperator(String command)
+      throws IOException, InterruptedException {
     return hosts.run(OPERATOR, "backstay --dir /alice -o json " + command);
   }
 
@@ -359,9 +360,9 @@ class VmHostDiesIT {
     return Cbor.jsonMapper().readTree(on(OPERATOR, "backstay --dir /alice -o json " + command));
   }
 
-  private void timed(String what, Part part) throws Exception {
+  private void timed(String what, Phase phase) throws Exception {
     long began = env.nanoTime();
-    part.run();
+    phase.run();
     System.out.printf(Locale.ROOT, "%s: %.1f s%n", what, (env.nanoTime() - began) / 1e9);
   }
 

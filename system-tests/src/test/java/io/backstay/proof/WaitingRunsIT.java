@@ -20,7 +20,8 @@ class WaitingRunsIT {
   @TempDir private Path directory;
 
   private Path addVolume(LiveGroup group, String name) throws Exception {
-    Path disk = Volumes.make(Files.createDirectory(directory.resolve(name)).resolve("disk"), 4, 10);
+    Path disk =
+        SeededVolumes.create(Files.createDirectory(directory.resolve(name)).resolve("disk"), 4, 10);
     group.runChecked("volume", "add", name, "--kind", "plain", "--device", disk.toString());
     group.runChecked("backup", "full", name);
     return disk;
@@ -28,7 +29,7 @@ class WaitingRunsIT {
 
   @Test
   void aRecoveryNamesTheMissingDirectoryOfASource() throws Exception {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"))) {
       Path disk = addVolume(group, "vol0");
       Files.delete(disk);
       Files.delete(disk.getParent());
@@ -45,10 +46,10 @@ class WaitingRunsIT {
 
   @Test
   void aBackupOfSeveralVolumesShowsWhatOneOfThemIsWaitingFor() throws Throwable {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"))) {
       addVolume(group, "vol0");
       addVolume(group, "vol1");
-      List<LiveGroup.Running> backup = new ArrayList<>();
+      List<LiveGroup.RunningCommand> backup = new ArrayList<>();
 
       group.withoutRestarts(() -> {
         group.kill("a0");

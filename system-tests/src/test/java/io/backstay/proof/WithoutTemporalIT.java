@@ -18,17 +18,18 @@ class WithoutTemporalIT {
 
   @Test
   void aWaitingBackupOutlivesTheDatabaseAndARestoreNeedsOnlyTheArchive() throws Exception {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
-      Path disk = Volumes.make(directory.resolve("vol0.img"), 64, 10);
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"))) {
+      Path disk = SeededVolumes.create(directory.resolve("vol0.img"), 64, 10);
       group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
-      LiveGroup.Running backup = group.start("backup", "full", "vol0", "--rate-limit", "4MiB/s");
-      Transfers.awaitBackedUp(group, "vol0", 1);
+      LiveGroup.RunningCommand backup =
+          group.start("backup", "full", "vol0", "--rate-limit", "4MiB/s");
+      TransferProbe.awaitBackedUp(group, "vol0", 1);
 
       LiveGroup.signal("STOP", group.pid("temporal"));
       for (String suffix : List.of("", "-journal"))
         Files.deleteIfExists(Path.of(group.layout().temporalDatabaseFile() + suffix));
       group.kill("temporal");
-      LiveGroup.Ran answer = backup.await();
+      LiveGroup.CommandResult answer = backup.await();
       assertThat(answer.exitCode()).as("%s", answer).isZero();
       assertThat(group.runChecked("point", "list", "vol0")).hasSize(1);
 

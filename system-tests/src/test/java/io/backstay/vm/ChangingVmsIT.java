@@ -57,26 +57,26 @@ class ChangingVmsIT {
   @AfterEach
   void undefineAll() throws Exception {
     for (String name : host.virsh("list", "--all", "--name").lines().toList()) {
-      group.backstay("vm", "remove", name).fitting("vm-remove");
+      group.backstay("vm", "remove", name).successJson("vm-remove");
       remove(name);
     }
   }
 
   @Test
-  void newRenamedAndRedefinedMachinesAreFollowed() throws Exception {
+  void newRenamedAndRedefinedVmsAreFollowed() throws Exception {
     define("first", disk(image("first", 1)));
-    group.backstay("vm", "add", "first").fitting("vm-add");
+    group.backstay("vm", "add", "first").successJson("vm-add");
     Path later = image("later", 2);
     define("later", disk(later));
     Await.until("a finding", () -> group.findings().contains("vm-unprotected"));
 
-    group.backstay("vm", "add", "--all").fitting("vm-add");
+    group.backstay("vm", "add", "--all").successJson("vm-add");
     define("newest", disk(image("newest", 3)));
     define("unwanted", disk(image("unwanted", 4)));
-    group.backstay("vm", "remove", "unwanted").fitting("vm-remove");
+    group.backstay("vm", "remove", "unwanted").successJson("vm-remove");
     assertThat(backUp("vm:*")).contains("later-vda", "newest-vda").doesNotContain("unwanted");
     assertThat(group.findings()).doesNotContain("vm-unprotected");
-    group.backstay("vm", "remove", "--all").fitting("vm-remove");
+    group.backstay("vm", "remove", "--all").successJson("vm-remove");
 
     host.virsh("domrename", "later", "renamed");
     backUp("vm:later");
@@ -112,7 +112,7 @@ class ChangingVmsIT {
             .resolve("libvirt/qemu/swtpm")
             .resolve(host.virsh("domuuid", "uefi"))
             .resolve("tpm2/tpm2-00.permall");
-    JsonNode added = group.backstay("vm", "add", "uefi", "--schedule", "1d").fitting("vm-add");
+    JsonNode added = group.backstay("vm", "add", "uefi", "--schedule", "1d").successJson("vm-add");
     List<byte[]> before =
         List.of(Files.readAllBytes(variables), Files.readAllBytes(tpm), Files.readAllBytes(seed));
     assertThat(added.path("warnings"))
@@ -142,7 +142,7 @@ class ChangingVmsIT {
     String serial = "<serial type='file'><source path='%s'/></serial>".formatted(log);
     Path image = image("needy", 8);
     define("needy", disk(image) + serial);
-    group.backstay("vm", "add", "needy", "--schedule", "1d").fitting("vm-add");
+    group.backstay("vm", "add", "needy", "--schedule", "1d").successJson("vm-add");
     Instant first = group.points("needy-vda").lastKey();
     host.virsh("attach-interface", "needy", "bridge", "nosuch0", "--config");
     backUp("vm:needy");
@@ -151,9 +151,9 @@ class ChangingVmsIT {
     List<String> line =
         new ArrayList<>(List.of("vm", "restore", "needy", "--in-place", "--to", to.toString()));
 
-    assertThat(group.refused(line.toArray(String[]::new))).contains("the bridge nosuch0");
+    assertThat(group.runExpectingError(line.toArray(String[]::new))).contains("the bridge nosuch0");
     line.addAll(List.of("--at", first.toString()));
-    assertThat(group.refused(line.toArray(String[]::new)))
+    assertThat(group.runExpectingError(line.toArray(String[]::new)))
         .contains("grant-required", log.toString());
     assertThat(to).isEmptyDirectory();
 
@@ -162,18 +162,19 @@ class ChangingVmsIT {
   }
 
   @Test
-  void aMachineThatDoesNotStartIsRolledBack() throws Exception {
+  void aVmThatDoesNotStartIsRolledBack() throws Exception {
     define("stuck", disk(image("stuck", 9)));
-    group.backstay("vm", "add", "stuck", "--schedule", "1d").fitting("vm-add");
+    group.backstay("vm", "add", "stuck", "--schedule", "1d").successJson("vm-add");
     String before = host.virsh("dumpxml", "stuck");
     Path to = Files.createDirectory(directory.resolve("empty"));
-    Path fails = host.before("start", "echo no memory; exit 1");
+    Path fails = host.installVirshHook("start", "echo no memory; exit 1");
 
-    String refusal =
-        group.refused("vm", "restore", "stuck", "--in-place", "--start", "--to", to.toString());
+    String error =
+        group.runExpectingError(
+            "vm", "restore", "stuck", "--in-place", "--start", "--to", to.toString());
     Files.delete(fails);
 
-    assertThat(refusal).contains("could not be started", "no memory");
+    assertThat(error).contains("could not be started", "no memory");
     assertThat(host.virsh("dumpxml", "stuck")).isEqualTo(before);
     assertThat(to).isEmptyDirectory();
   }
@@ -181,7 +182,7 @@ class ChangingVmsIT {
   @Test
   void aDrillWithoutAnAgentIsNeverASuccess() throws Exception {
     define("mute", disk(image("mute", 10)));
-    group.backstay("vm", "add", "mute", "--schedule", "1d").fitting("vm-add");
+    group.backstay("vm", "add", "mute", "--schedule", "1d").successJson("vm-add");
 
     group.backstay(
         "schedule",
@@ -198,12 +199,13 @@ class ChangingVmsIT {
     group.backstay("schedule", "trigger", "boots");
     Await.until(
         "the drill",
-        () -> group.backstay("vm", "list").fitting("vm-list").findValue("drill") != null);
+        () -> group.backstay("vm", "list").successJson("vm-list").findValue("drill") != null);
     group.backstay("run", "wait", "machine-drill/mute");
-    LiveGroup.Ran drill = group.backstay("drill", "restore", "--vm", "mute", "--timeout", "2s");
+    LiveGroup.CommandResult drill =
+        group.backstay("drill", "restore", "--vm", "mute", "--timeout", "2s");
 
     assertThat(drill.exitCode()).isEqualTo(ErrorCode.NOT_CONFIRMED.exitCode());
-    JsonNode last = group.backstay("vm", "list").fitting("vm-list").findValue("drill");
+    JsonNode last = group.backstay("vm", "list").successJson("vm-list").findValue("drill");
     assertThat(Path.of(last.path("screenshot").asText())).isNotEmptyFile();
     assertThat(host.virsh("list", "--all", "--name")).isEqualTo("mute");
     assertThat(directory).isDirectoryNotContaining("glob:**/.backstay-*");
@@ -215,16 +217,16 @@ class ChangingVmsIT {
     programRunner.run("truncate", "-s", "1G", image.toString());
     define("tight", disk(image));
     host.virsh("start", "tight", "--paused");
-    group.backstay("vm", "add", "tight", "--scratch-limit", "1M").fitting("vm-add");
+    group.backstay("vm", "add", "tight", "--scratch-limit", "1M").successJson("vm-add");
 
-    assertThat(group.refused("backup", "full", "tight-vda")).contains("scratch space");
+    assertThat(group.runExpectingError("backup", "full", "tight-vda")).contains("scratch space");
     assertThat(group.findings()).doesNotContain("vm-scratch-full");
-    group.refused("backup", "full", "tight-vda");
+    group.runExpectingError("backup", "full", "tight-vda");
     assertThat(group.findings()).contains("vm-scratch-full");
 
     group
         .backstay("vm", "add", "tight", "--scratch-limit", "100M", "--schedule", "1d")
-        .fitting("vm-add");
+        .successJson("vm-add");
     assertThat(group.findings()).doesNotContain("vm-scratch-full");
   }
 
@@ -233,7 +235,7 @@ class ChangingVmsIT {
     Path image = image("roomy", 12);
     programRunner.run("truncate", "-s", "1G", image.toString());
     define("roomy", disk(image));
-    group.backstay("vm", "add", "roomy", "--schedule", "1d").fitting("vm-add");
+    group.backstay("vm", "add", "roomy", "--schedule", "1d").successJson("vm-add");
     Path small = Files.createDirectory(directory.resolve("small"));
     assertTrue(
         programRunner.succeeds(
@@ -243,9 +245,9 @@ class ChangingVmsIT {
       String[] restore = {
         "vm", "restore", "roomy", "--as", "roomy2", "--to", small.toString(), "--dry-run"
       };
-      assertThat(group.refused(restore)).contains("too little free space");
+      assertThat(group.runExpectingError(restore)).contains("too little free space");
       programRunner.run("mount", "-o", "remount,size=8m", small.toString());
-      group.backstay(restore).fitting("vm-restore-dry-run");
+      group.backstay(restore).successJson("vm-restore-dry-run");
     } finally {
       programRunner.run("umount", small.toString());
     }
@@ -254,7 +256,7 @@ class ChangingVmsIT {
   private String backUp(String volumes) {
     return group
         .backstay("backup", "hash", volumes)
-        .fitting("backup-several")
+        .successJson("backup-several")
         .path("done")
         .toString();
   }
@@ -263,7 +265,7 @@ class ChangingVmsIT {
     Stream<String> first = Stream.of("vm", "restore", "--to", directory.toString());
     return group
         .backstay(Stream.concat(first, Stream.of(arguments)).toArray(String[]::new))
-        .fitting("vm-restore");
+        .successJson("vm-restore");
   }
 
   private void remove(String name) throws Exception {

@@ -32,8 +32,8 @@ class FrozenStorageIT {
     Prerequisites.requirePrograms("ss");
     try (TestVm vm = TestVm.start(Files.createDirectory(directory.resolve("vm")));
         VmGroup group = VmGroup.up(directory, vm)) {
-      group.other("vm", "add", "web");
-      group.other("backup", "full", "web-vdb", "--rate-limit", "512KiB/s", "--detach");
+      group.runForked("vm", "add", "web");
+      group.runForked("backup", "full", "web-vdb", "--rate-limit", "512KiB/s", "--detach");
       Await.until("a connection", () -> !queuedBytes(SEND_QUEUE).isEmpty());
       Await.until(
           "the first data",

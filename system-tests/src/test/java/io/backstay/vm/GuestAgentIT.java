@@ -153,7 +153,7 @@ class GuestAgentIT {
   void aGuestThatDoesNotAnswerAtFirstIsThawedLater() throws Exception {
     Path tries = directory.resolve("tries");
     Path refuses =
-        host.before(
+        host.installVirshHook(
             "domfsthaw", "echo >>" + tries, "[ $(wc -l <%s) -gt 2 ] || exit 1".formatted(tries));
     FrozenDisk frozen = freeze();
     awaitWrites();
@@ -169,7 +169,7 @@ class GuestAgentIT {
     Path reached = directory.resolve("reached");
     Path go = directory.resolve("go");
     Path wait =
-        host.before(
+        host.installVirshHook(
             "backup-begin",
             "echo >" + reached,
             "until [ -e %s ]; do sleep 0.1; done".formatted(go));
@@ -193,7 +193,7 @@ class GuestAgentIT {
     FrozenDisk next = freeze();
     assertThat(next.consistency()).isEqualTo(Consistency.COMPLETE);
     next.onAbandoned();
-    assertThat(host.leftFiles()).isEmpty();
+    assertThat(host.leftoverFiles()).isEmpty();
   }
 
   /** Rule V11. The guest overwrites a disk of 256 MiB without pause, and the backup never reads. */

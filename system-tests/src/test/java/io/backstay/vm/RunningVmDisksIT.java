@@ -78,7 +78,7 @@ class RunningVmDisksIT {
   }
 
   @Test
-  void allDisksOfAMachineAreReadAsOfTheSameMoment() throws Exception {
+  void allDisksOfAVmAreReadAsOfTheSameMoment() throws Exception {
     FrozenDisk first = freeze(0);
     vm.awaitWrites(50);
     FrozenDisk second = freeze(1);
@@ -86,14 +86,15 @@ class RunningVmDisksIT {
     first.device().close(); // simulates a lost connection
     FrozenDisk again = freeze(0);
     assertThat(again.freezeInfo()).isEqualTo(first.freezeInfo());
-    long moment = vm.moment(read(again.device()), read(second.device()));
+    long moment = vm.lastConsistentWrite(read(again.device()), read(second.device()));
     again.onCommitted();
     second.onCommitted();
-    assertThat(vm.leftFiles()).isEmpty();
+    assertThat(vm.leftoverFiles()).isEmpty();
 
     FrozenDisk later = freeze(0);
     assertThat(later.freezeInfo()).isNotEqualTo(first.freezeInfo());
-    assertThat(vm.moment(read(later.device()), read(freeze(1).device()))).isGreaterThan(moment);
+    assertThat(vm.lastConsistentWrite(read(later.device()), read(freeze(1).device())))
+        .isGreaterThan(moment);
     later.onCommitted();
     freeze(1).onCommitted();
   }
@@ -122,7 +123,7 @@ class RunningVmDisksIT {
       }
       assertThat(changed).isBetween(2, 9); // the ranges that the guest writes, and the last range
     }
-    vm.moment(copies.getFirst(), copies.getLast());
+    vm.lastConsistentWrite(copies.getFirst(), copies.getLast());
     freeze(0).onAbandoned();
     freeze(1).onAbandoned();
 
@@ -171,7 +172,7 @@ class RunningVmDisksIT {
   void theJobIsNotAbortedDuringAHandshake() throws Exception {
     List<FrozenDisk> frozen = List.of(freeze(0), freeze(1));
     String scratch =
-        vm.leftFiles().stream()
+        vm.leftoverFiles().stream()
             .filter(name -> name.endsWith("vda.scratch"))
             .findFirst()
             .orElseThrow();
@@ -179,13 +180,13 @@ class RunningVmDisksIT {
 
     CompletableFuture<Void> ending =
         CompletableFuture.runAsync(() -> frozen.forEach(FrozenDisk::onAbandoned));
-    while (vm.leftFiles().stream().anyMatch(name -> name.endsWith(".nbd"))) vm.awaitWrites(1);
+    while (vm.leftoverFiles().stream().anyMatch(name -> name.endsWith(".nbd"))) vm.awaitWrites(1);
     vm.awaitWrites(50);
 
     assertThat(vm.virsh("backup-dumpxml", "web")).contains("vda");
     Files.delete(flag);
     ending.join();
-    assertThat(vm.leftFiles()).isEmpty();
+    assertThat(vm.leftoverFiles()).isEmpty();
   }
 
   /** QEMU would crash when the backup ends (rule V5). */
@@ -215,11 +216,11 @@ class RunningVmDisksIT {
 
   /** The VM's start is not delayed, and no earlier state is used afterwards (rules V4 and V5). */
   @Test
-  void aMachineThatIsOffCanBeReadAndStarted() throws Exception {
+  void aVmThatIsOffCanBeReadAndStarted() throws Exception {
     vm.switchOff();
     List<FrozenDisk> off = List.of(freeze(0), freeze(1));
     ChangeStamp earlier = off.getFirst().freezeInfo().orElseThrow().stamp();
-    vm.moment(read(off.getFirst().device()), read(off.getLast().device()));
+    vm.lastConsistentWrite(read(off.getFirst().device()), read(off.getLast().device()));
     assertThat(off.getFirst().consistency()).isEqualTo(Consistency.CRASH_CONSISTENT);
     assertThat(off.getFirst().changesSince(earlier)).isEmpty();
     off.getFirst().onCommitted();
@@ -229,7 +230,7 @@ class RunningVmDisksIT {
     FrozenDisk running = freeze(1);
     assertThat(running.freezeInfo()).isNotEqualTo(off.getFirst().freezeInfo());
     assertThat(running.changesSince(earlier)).isEmpty();
-    vm.moment(read(freeze(0).device()), read(running.device()));
+    vm.lastConsistentWrite(read(freeze(0).device()), read(running.device()));
     running.onCommitted();
     freeze(0).onCommitted();
     vm.awaitWrites(20);
@@ -239,7 +240,7 @@ class RunningVmDisksIT {
    * If libvirt wrongly lists a running VM as off, a backup must fail instead of retrying forever.
    */
   @Test
-  void aBackupFailsIfADiskChangesWhileItsMachineIsOff() throws Exception {
+  void aBackupFailsIfADiskChangesWhileItsVmIsOff() throws Exception {
     vm.switchOff();
     FrozenDisk first = freeze(0);
     String file = vm.vm().disks().getFirst().source().orElseThrow();
@@ -287,11 +288,11 @@ class RunningVmDisksIT {
       ProcessHandle.of(guard.pid()).ifPresent(ProcessHandle::destroyForcibly);
     devices = devices();
     FrozenDisk disk = freeze(0);
-    assertThat(vm.leftFiles()).hasSize(3);
-    vm.moment(read(disk.device()), read(freeze(1).device()));
+    assertThat(vm.leftoverFiles()).hasSize(3);
+    vm.lastConsistentWrite(read(disk.device()), read(freeze(1).device()));
     disk.onCommitted();
     freeze(1).onCommitted();
-    assertThat(vm.leftFiles()).isEmpty();
+    assertThat(vm.leftoverFiles()).isEmpty();
   }
 
   @Test
@@ -303,7 +304,7 @@ class RunningVmDisksIT {
   }
 
   @Test
-  void anUnknownMachineIsRefused() {
+  void anUnknownVmIsRefused() {
     String other = new VmDisk("00000000-0000-4000-8000-000000000000", "vda").pseudoPath();
     assertThatThrownBy(() -> devices.freeze(other, List.of(other)))
         .isInstanceOf(CannotFreezeException.class);

@@ -8,7 +8,7 @@ import io.backstay.device.ProgramRunner;
 import io.backstay.seam.Env;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ class RunningVmIT {
   @TempDir private Path directory;
 
   private static long newest(VmGroup group, TestVm vm) throws IOException {
-    return vm.moment(
+    return vm.lastConsistentWrite(
         group.read("web-vda", group.points("web-vda").lastEntry().getValue()),
         group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()));
   }
@@ -44,18 +44,18 @@ class RunningVmIT {
     Prerequisites.requireTemporal();
     try (TestVm vm = TestVm.start(Files.createDirectory(directory.resolve("vm")));
         VmGroup group = VmGroup.up(directory, vm)) {
-      JsonNode added = group.other("vm", "add", "web");
-      assertThat(Schema.of("vm-add").misfits(added)).isEmpty();
+      JsonNode added = group.runForked("vm", "add", "web");
+      assertThat(SchemaValidator.of("vm-add").violations(added)).isEmpty();
       assertThat(added.path("volumes").toString())
           .isEqualTo("[\"web-vda\",\"web-vdb\",\"web-definition\"]");
 
-      CompletableFuture<LiveGroup.Ran> backup =
+      CompletableFuture<LiveGroup.CommandResult> backup =
           CompletableFuture.supplyAsync(
               () -> group.backstay("backup", "full", "web-*", "--rate-limit", "2MiB/s"));
-      while (vm.leftFiles().isEmpty() && !backup.isDone())
+      while (vm.leftoverFiles().isEmpty() && !backup.isDone())
         Env.system().sleep(Duration.ofMillis(100));
       group.kill("s0");
-      backup.join().fitting("backup-several");
+      backup.join().successJson("backup-several");
       long first = newest(group, vm);
 
       Path noted = directory.resolve("noted");
@@ -68,29 +68,33 @@ class RunningVmIT {
               "echo before >>" + noted,
               "--after-cut",
               "echo after $BACKSTAY_VOLUME >>" + noted)
-          .fitting("volume-hooks");
+          .successJson("volume-hooks");
       vm.awaitWrites(20);
-      CompletableFuture<LiveGroup.Ran> other =
+      CompletableFuture<LiveGroup.CommandResult> other =
           CompletableFuture.supplyAsync(() -> group.backstay("backup", "hash", "web-vdb"));
-      JsonNode compared = group.backstay("backup", "hash", "web-vda").fitting("backup-hash");
-      other.join().fitting("backup-hash");
+      JsonNode compared = group.backstay("backup", "hash", "web-vda").successJson("backup-hash");
+      other.join().successJson("backup-hash");
       assertThat(compared.path("bytesCompared").asLong()).isLessThan(10 << 20);
       assertThat(
-              group.backstay("point", "list", "web-vda").fitting("point-list").get(0).path("proof"))
+              group
+                  .backstay("point", "list", "web-vda")
+                  .successJson("point-list")
+                  .get(0)
+                  .path("proof"))
           .hasToString("\"crash-consistent\"");
       assertThat(noted).hasContent("before\nafter web-vda\n");
       long second = newest(group, vm);
       assertThat(second).isGreaterThan(first);
-      assertThat(vm.leftFiles()).isEmpty();
+      assertThat(vm.leftoverFiles()).isEmpty();
 
       readsAFile(group);
       // The second backup has no definition; the first backup's definition is still valid.
       restoresAnotherVm(group, vm, second);
       runsBesideTheOriginal(vm);
-      startsAnotherMachineAtOnce(group, vm, directory.resolve("copies"));
+      startsAnotherVmImmediately(group, vm, directory.resolve("copies"));
 
-      JsonNode listed = group.other("vm", "list");
-      assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
+      JsonNode listed = group.runForked("vm", "list");
+      assertThat(SchemaValidator.of("vm-list").violations(listed)).isEmpty();
       JsonNode web = listed.get(listed.findValuesAsText("name").indexOf("web"));
       assertThat(web.at("/disks/1/volume").asText()).isEqualTo("web-vdb");
       assertThat(web.at("/disks/1/newestRestorable/gid").asLong()).isPositive();
@@ -107,7 +111,7 @@ class RunningVmIT {
     Path found = directory.resolve("found");
     group
         .backstay("file", "get", "web-vdb", "/etc/motd", "--to", found.toString())
-        .fitting("file-get");
+        .successJson("file-get");
     assertThat(found.resolve("motd")).hasContent(TestVm.MESSAGE);
   }
 
@@ -118,12 +122,12 @@ class RunningVmIT {
     JsonNode copy =
         group
             .backstay("vm", "restore", "web", "--as", "web-test", "--to", copies.toString())
-            .fitting("vm-restore");
+            .successJson("vm-restore");
     assertThat(Instant.parse(copy.path("time").asText()))
         .isEqualTo(group.points("web-vda").lastKey());
     assertThat(
-            vm.moment(
-                vm.raw(copies.resolve("web-test-vda.qcow2")),
+            vm.lastConsistentWrite(
+                vm.readRaw(copies.resolve("web-test-vda.qcow2")),
                 Files.readAllBytes(copies.resolve("web-test-vdb.img"))))
         .isEqualTo(moment);
     Files.delete(ofOthers);
@@ -142,15 +146,16 @@ class RunningVmIT {
 
   /** The VM's previous disks are left unchanged (rule V6). */
   private void goesBackInPlace(VmGroup group, TestVm vm, long moment) throws Exception {
-    assertThat(group.refused("vm", "restore", "web", "--in-place")).contains("must be shut down");
+    assertThat(group.runExpectingError("vm", "restore", "web", "--in-place"))
+        .contains("must be shut down");
     vm.switchOff();
     List<byte[]> before = vm.disks();
     JsonNode back =
-        group.other(
+        group.runForked(
             "vm", "restore", "web", "--in-place", "--to", directory.resolve("copies").toString());
-    assertThat(Schema.of("vm-restore").misfits(back)).isEmpty();
+    assertThat(SchemaValidator.of("vm-restore").violations(back)).isEmpty();
     List<byte[]> restored = vm.disks();
-    assertThat(vm.moment(restored.getFirst(), restored.getLast())).isEqualTo(moment);
+    assertThat(vm.lastConsistentWrite(restored.getFirst(), restored.getLast())).isEqualTo(moment);
     vm.virsh("start", "web");
     vm.switchOff();
     vm.virsh("define", back.path("former").asText());
@@ -160,8 +165,8 @@ class RunningVmIT {
   /**
    * The new VM's disks are complete when the command finishes, so the archive is no longer needed.
    */
-  private void startsAnotherMachineAtOnce(VmGroup group, TestVm vm, Path copies) throws Exception {
-    Path held = vm.before("blockpull", "exit 1");
+  private void startsAnotherVmImmediately(VmGroup group, TestVm vm, Path copies) throws Exception {
+    Path held = vm.installVirshHook("blockpull", "exit 1");
     group.backstay(
         "vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString(), "--detach");
     Await.until(
@@ -177,17 +182,17 @@ class RunningVmIT {
     assertThat(vm.virsh("domblkerror", "now")).doesNotContain("vd");
     // A guest that is switched off before its data has arrived gets that data all the same.
     vm.virsh("destroy", "now");
-    CompletableFuture<LiveGroup.Ran> repeated =
+    CompletableFuture<LiveGroup.CommandResult> repeated =
         CompletableFuture.supplyAsync(
             () -> group.backstay("run", "wait", "restore-machine/web/s0/now"));
     Await.until("the paused start", () -> vm.isActive("now"));
     Files.delete(held);
-    repeated.join().fitting("vm-restore");
+    repeated.join().successJson("vm-restore");
     assertThat(vm.virsh("domstate", "now")).isEqualTo("shut off");
     assertThat(copies).isDirectoryNotContaining("glob:**/.backstay-*");
     vm.virsh("start", "now");
     vm.virsh("destroy", "now");
     for (String target : new String[] {"vda", "vdb"})
-      vm.requireWhole(copies.resolve("now-%s.qcow2".formatted(target)));
+      vm.assertStandaloneDisk(copies.resolve("now-%s.qcow2".formatted(target)));
   }
 }

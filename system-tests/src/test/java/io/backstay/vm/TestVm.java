@@ -82,8 +82,8 @@ final class TestVm implements AutoCloseable {
    *
    * @param before number of the last write before the boot
    */
-  private record Start(int before, int[][] blocks) {
-    int[][] after(int last) {
+  private record BootState(int before, int[][] blocks) {
+    int[][] blocksAfter(int last) {
       int[][] expected = {blocks[0].clone(), blocks[1].clone()};
       for (int n = before + 1; n <= last; n++) expected[n & 1][n * 0x9e3779b1 >>> 21] = n;
       return expected;
@@ -91,7 +91,7 @@ final class TestVm implements AutoCloseable {
   }
 
   private final Path directory;
-  private final List<Start> starts = new ArrayList<>();
+  private final List<BootState> starts = new ArrayList<>();
   private Process daemon;
   private int files;
   private final ProgramRunner programRunner;
@@ -144,8 +144,8 @@ final class TestVm implements AutoCloseable {
       command.addAll(List.of("unshare", "--user", "--map-user=1000", "--map-group=1000"));
     command.add(programRunner.path("libvirtd"));
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-    for (String one : List.of("RUNTIME_DIR", "CONFIG_HOME", "CACHE_HOME", "DATA_HOME"))
-      builder.environment().put("XDG_" + one, directory.toString());
+    for (String variable : List.of("RUNTIME_DIR", "CONFIG_HOME", "CACHE_HOME", "DATA_HOME"))
+      builder.environment().put("XDG_" + variable, directory.toString());
     daemon = builder.redirectOutput(Redirect.appendTo(at("libvirtd.log").toFile())).start();
     while (!programRunner.succeeds("virsh", "version")) {
       assertThat(daemon.isAlive()).as("libvirtd: see %s", directory).isTrue();
@@ -222,7 +222,7 @@ final class TestVm implements AutoCloseable {
     if (!starts.isEmpty())
       before =
           Math.max(before, Math.max(newest(disks.get(0)), newest(disks.get(1)))) + STARTS_APART;
-    starts.add(new Start(before, new int[][] {blocks(disks.get(0)), blocks(disks.get(1))}));
+    starts.add(new BootState(before, new int[][] {blocks(disks.get(0)), blocks(disks.get(1))}));
     byte[] sector = Arrays.copyOf(HexFormat.of().parseHex(SYSTEM), 512);
     ByteBuffer.wrap(sector).order(ByteOrder.LITTLE_ENDIAN).putInt(NUMBER_BEFORE, before);
     sector[510] = 0x55;
@@ -261,7 +261,7 @@ final class TestVm implements AutoCloseable {
   /**
    * Replaces the disks while the VM is off, as if the host had been rolled back to an older copy.
    */
-  void setBack(List<byte[]> disks) throws IOException, InterruptedException {
+  void rollBackDisks(List<byte[]> disks) throws IOException, InterruptedException {
     for (Disk disk : vm().disks()) {
       byte[] old = disks.get(disk.target().equals("vda") ? 0 : 1);
       if (disk.format().equals("raw")) {
@@ -373,7 +373,7 @@ final class TestVm implements AutoCloseable {
    * Installs shell lines that run before each such {@code virsh} command, until the returned file
    * is deleted.
    */
-  Path before(String command, String... lines) throws IOException {
+  Path installVirshHook(String command, String... lines) throws IOException {
     return Files.writeString(at("bin/virsh-" + command), String.join("\n", lines) + "\n");
   }
 
@@ -445,18 +445,21 @@ final class TestVm implements AutoCloseable {
   }
 
   /** The number of the last write that both copies have; fails unless they show the same moment. */
-  long moment(byte[] first, byte[] second) {
+  long lastConsistentWrite(byte[] first, byte[] second) {
     for (byte[] copy : List.of(first, second)) {
       assertThat(copy).hasSizeGreaterThanOrEqualTo(DISK_BYTES);
       assertThat(Arrays.equals(copy, 16 * MIB, 20 * MIB, content, 0, content.length)).isTrue();
     }
     int last = Math.max(newest(first), newest(second));
     int[][] found = {blocks(first), blocks(second)};
-    for (Start start : starts.reversed())
-      if (Arrays.deepEquals(found, start.after(last))) return last;
-    Start likely =
-        starts.reversed().stream().filter(start -> start.before() < last).findFirst().orElseThrow();
-    int[][] expected = likely.after(last);
+    for (BootState bootState : starts.reversed())
+      if (Arrays.deepEquals(found, bootState.blocksAfter(last))) return last;
+    BootState likely =
+        starts.reversed().stream()
+            .filter(bootState -> bootState.before() < last)
+            .findFirst()
+            .orElseThrow();
+    int[][] expected = likely.blocksAfter(last);
     for (int disk = 0; disk < 2; disk++)
       assertThat(found[disk])
           .as("disk %d after write %d, of the start at %d", disk, last, likely.before())
@@ -465,13 +468,14 @@ final class TestVm implements AutoCloseable {
   }
 
   /** Requires a standalone qcow2 disk that contains the data which the guest never changes. */
-  void requireWhole(Path disk) throws IOException, InterruptedException {
+  void assertStandaloneDisk(Path disk) throws IOException, InterruptedException {
     assertThat(programRunner.run("qemu-img", "info", disk.toString())).doesNotContain("backing");
-    assertThat(Arrays.equals(raw(disk), 16 * MIB, 20 * MIB, content, 0, content.length)).isTrue();
+    assertThat(Arrays.equals(readRaw(disk), 16 * MIB, 20 * MIB, content, 0, content.length))
+        .isTrue();
   }
 
   /** What a guest sees in a qcow2 image. */
-  byte[] raw(Path qcow2) throws IOException, InterruptedException {
+  byte[] readRaw(Path qcow2) throws IOException, InterruptedException {
     Path copy = at("copy");
     programRunner.run(
         "qemu-img", "convert", "-f", "qcow2", "-O", "raw", qcow2.toString(), copy.toString());
@@ -479,7 +483,7 @@ final class TestVm implements AutoCloseable {
   }
 
   /** The files that Backstay left next to the disks. */
-  List<String> leftFiles() throws IOException {
+  List<String> leftoverFiles() throws IOException {
     try (Stream<Path> files = Files.walk(directory)) {
       return files
           .map(file -> file.getFileName().toString())

@@ -15,7 +15,7 @@ import io.backstay.host.LocalGroup;
 import io.backstay.model.BackstayException;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -71,7 +71,7 @@ class UnusualVmsIT {
         disk(image("part-a", 1), "vda")
             + disk(image("part-b", 2), "vdb")
             + "<graphics type='vnc' listen='127.0.0.1' passwd='example'/>");
-    group.other("vm", "add", "part", "--disk", "vda", "--schedule", "1d");
+    group.runForked("vm", "add", "part", "--disk", "vda", "--schedule", "1d");
     Path overlay = directory.resolve("part-b.snap");
     host.virsh(
         "snapshot-create-as",
@@ -97,23 +97,24 @@ class UnusualVmsIT {
     Path odd = Files.write(directory.resolve("odd-b"), new byte[1_000_001]);
     define("odd", disk(image("odd-a", 21), "vda") + disk(odd, "vdb"));
 
-    assertThat(group.refused("vm", "add", "odd")).contains("disk vdb of VM odd is 1000001 bytes");
-    assertThat(group.other("volume", "list").toString()).doesNotContain("odd-vda");
+    assertThat(group.runExpectingError("vm", "add", "odd"))
+        .contains("disk vdb of VM odd is 1000001 bytes");
+    assertThat(group.runForked("volume", "list").toString()).doesNotContain("odd-vda");
   }
 
   @Test
   void aDetachedDiskKeepsItsPointsAndIsNotAProblem() throws Exception {
     Path detached = image("less-b", 23);
     define("less", disk(image("less-a", 22), "vda") + disk(detached, "vdb"));
-    group.other("vm", "add", "less", "--schedule", "1d");
-    group.other("vm", "add", "less", "--schedule", "1d"); // Repeating it is harmless.
+    group.runForked("vm", "add", "less", "--schedule", "1d");
+    group.runForked("vm", "add", "less", "--schedule", "1d"); // Repeating it is harmless.
     Instant before = group.points("less-vdb").lastKey();
     host.virsh("detach-disk", "less", "vdb", "--config");
 
-    JsonNode backup = group.other("backup", "hash", "vm:less");
+    JsonNode backup = group.runForked("backup", "hash", "vm:less");
 
     assertThat(backup.path("nothingToDo").toString()).contains("less-vdb");
-    assertThat(group.other("volume", "show", "less-vdb").findValuesAsText("state"))
+    assertThat(group.runForked("volume", "show", "less-vdb").findValuesAsText("state"))
         .contains("DETACHED");
     assertThat(group.backstay("check", "less-vdb", "--warning", "1s").exitCode()).isZero();
     assertThat(restore("less", "--as", "less2").path("disks").fieldNames())
@@ -124,14 +125,15 @@ class UnusualVmsIT {
   }
 
   @Test
-  void machinesWithSimilarNamesAreNeverConfused() throws Exception {
+  void vmsWithSimilarNamesAreNeverConfused() throws Exception {
     Path first = image("dotted", 3);
     Path second = image("dashed", 4);
     define("db.1", disk(first, "vda"));
     define("db-1", disk(second, "vda"));
-    group.other("vm", "add", "db.1", "--schedule", "1d");
-    assertThat(group.refused("vm", "restore", "db-1", "--in-place")).contains("not-found");
-    group.other("vm", "add", "db-1", "--schedule", "1d");
+    group.runForked("vm", "add", "db.1", "--schedule", "1d");
+    assertThat(group.runExpectingError("vm", "restore", "db-1", "--in-place"))
+        .contains("not-found");
+    group.runForked("vm", "add", "db-1", "--schedule", "1d");
     host.virsh("undefine", "db-1");
 
     restore("db-1", "--in-place");
@@ -139,7 +141,8 @@ class UnusualVmsIT {
     assertThat(source("db.1", "vda")).isEqualTo(first);
     assertThat(source("db-1", "vda")).isNotEqualTo(second).hasSameBinaryContentAs(second);
     host.virsh("domrename", "db.1", "other");
-    assertThat(group.refused("vm", "restore", "db.1", "--in-place")).contains("now named other");
+    assertThat(group.runExpectingError("vm", "restore", "db.1", "--in-place"))
+        .contains("now named other");
   }
 
   @Test
@@ -148,14 +151,14 @@ class UnusualVmsIT {
     Path plugged = image("plug-b", 6);
     define("plug", disk(system, "vda"));
     host.virsh("start", "plug", "--paused");
-    group.other("vm", "add", "plug", "--schedule", "1d");
+    group.runForked("vm", "add", "plug", "--schedule", "1d");
     host.virsh("attach-disk", "plug", plugged.toString(), "vdb");
     host.virsh(
         "qemu-monitor-command",
         "plug",
         "--hmp",
         "qemu-io -d %s \"write -P 7 0 1M\"".formatted(VDA));
-    group.other("backup", "hash", "vm:plug");
+    group.runForked("backup", "hash", "vm:plug");
     host.virsh("destroy", "plug");
 
     restore("plug", "--as", "plug2");
@@ -193,12 +196,12 @@ class UnusualVmsIT {
         name,
         "<disk type='file'><driver type='%s'/><source file='%s'/><target dev='vda'/><encryption format='luks'><secret type='passphrase' uuid='%s'/></encryption></disk>"
             .formatted(format, encrypted, secret));
-    assertThat(group.refused("vm", "add", name))
+    assertThat(group.runExpectingError("vm", "add", name))
         .as("the secret has no value")
         .contains("unsupported");
     host.virsh("secret-set-value", secret, "--file", word.toString(), "--plain");
 
-    JsonNode added = group.other("vm", "add", name, "--schedule", "1d");
+    JsonNode added = group.runForked("vm", "add", name, "--schedule", "1d");
     restore(name, "--as", name + "2", "--format", "raw");
 
     assertThat(added.path("warnings").toString()).contains("vda is encrypted, but its backups");
@@ -216,20 +219,20 @@ class UnusualVmsIT {
             + disk(data, "vdb")
             + "<disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>"
                 .formatted(iso));
-    group.other("vm", "add", "iso");
+    group.runForked("vm", "add", "iso");
     Files.delete(iso);
-    group.other("backup", "full", "iso-*");
+    group.runForked("backup", "full", "iso-*");
     Files.delete(data);
 
-    JsonNode listed = group.other("vm", "list");
+    JsonNode listed = group.runForked("vm", "list");
 
-    assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
+    assertThat(SchemaValidator.of("vm-list").violations(listed)).isEmpty();
     assertThat(listed.findValuesAsText("problem"))
         .anyMatch(problem -> problem.contains("vdb of VM iso"));
-    assertThat(group.refused("backup", "hash", "iso-vdb"))
+    assertThat(group.runExpectingError("backup", "hash", "iso-vdb"))
         .contains("cannot open disk vdb of VM iso");
-    group.other("backup", "hash", "iso-vda");
-    assertThat(group.refused("doctor", "iso-definition"))
+    group.runForked("backup", "hash", "iso-vda");
+    assertThat(group.runExpectingError("doctor", "iso-definition"))
         .contains("vm-incomplete", "iso-b is missing", "install.iso is not backed up");
   }
 
@@ -237,30 +240,30 @@ class UnusualVmsIT {
   void aMissingBackingFileFailsTheBackupWithAReason() throws Exception {
     Path base = image("base", 11);
     define("chain", qcow2Disk(overlay("overlay", base), "vda", ""));
-    group.other("vm", "add", "chain");
+    group.runForked("vm", "add", "chain");
     Files.delete(base);
 
-    assertThat(group.refused("backup", "full", "chain-vda"))
+    assertThat(group.runExpectingError("backup", "full", "chain-vda"))
         .contains("cannot open disk vda of VM chain");
-    assertThat(group.refused("doctor", "chain-definition"))
+    assertThat(group.runExpectingError("doctor", "chain-definition"))
         .contains("vm-incomplete", "its last backup failed");
   }
 
   @Test
-  void aRestoredMachineKeepsItsDiskFormatsAndAutostart() throws Exception {
+  void aRestoredVmKeepsItsDiskFormatsAndAutostart() throws Exception {
     Path plain = image("kind-a.plain", 31);
     Path qcow2 = directory.resolve("kind-a");
     programRunner.run("qemu-img", "convert", "-O", "qcow2", plain.toString(), qcow2.toString());
     Path raw = image("kind-b", 32);
     define("kind", qcow2Disk(qcow2, "vda", "") + disk(raw, "vdb"));
     host.virsh("autostart", "kind");
-    group.other("vm", "add", "kind", "--schedule", "1d");
+    group.runForked("vm", "add", "kind", "--schedule", "1d");
     host.virsh("undefine", "kind");
 
     restore("kind", "--in-place");
     restore("kind", "--as", "kind2", "--format", "raw");
 
-    assertThat(plain).hasBinaryContent(host.raw(source("kind", "vda")));
+    assertThat(plain).hasBinaryContent(host.readRaw(source("kind", "vda")));
     assertThat(source("kind", "vdb")).hasSameBinaryContentAs(raw);
     assertThat(source("kind2", "vda")).hasSameBinaryContentAs(plain);
     assertThat(host.virsh("list", "--all", "--autostart", "--name").strip()).isEqualTo("kind");
@@ -271,7 +274,7 @@ class UnusualVmsIT {
     Assumptions.assumeTrue(Files.isWritable(Path.of("/dev/loop-control")), "loop devices");
     Path original = image("block-a", 33);
     define("block", disk(original, "vda"));
-    group.other("vm", "add", "block", "--schedule", "1d");
+    group.runForked("vm", "add", "block", "--schedule", "1d");
     Path backing = Files.write(directory.resolve("loop"), new byte[4 << 20]);
     String device = programRunner.run("losetup", "--find", "--show", backing.toString()).strip();
     try {
@@ -280,7 +283,7 @@ class UnusualVmsIT {
       assertThat(source("block2", "vda")).hasToString(device);
       assertThat(backing).hasSameBinaryContentAs(original);
       assertThat(
-              group.refused(
+              group.runExpectingError(
                   "vm", "restore", "block", "--as", "block3", "--device", "vda=" + device))
           .contains("it contains data");
     } finally {
@@ -289,7 +292,7 @@ class UnusualVmsIT {
   }
 
   @Test
-  void aDiskInAStoragePoolIsBackedUpWhileItsMachineIsOff() throws Exception {
+  void aDiskInAStoragePoolIsBackedUpWhileItsVmIsOff() throws Exception {
     Path pool = Files.createDirectory(directory.resolve("pool"));
     Path volume = image(pool.resolve("a"), 34);
     host.virsh("pool-create-as", "images", "dir", "--target", pool.toString());
@@ -297,7 +300,7 @@ class UnusualVmsIT {
         "pooled",
         "<disk type='volume'><driver type='raw'/><source pool='images' volume='a'/><target dev='vda'/></disk>");
 
-    group.other("vm", "add", "pooled", "--schedule", "1d");
+    group.runForked("vm", "add", "pooled", "--schedule", "1d");
     restore("pooled", "--as", "pooled2");
 
     assertThat(source("pooled2", "vda")).hasSameBinaryContentAs(volume);
@@ -324,12 +327,12 @@ class UnusualVmsIT {
                 .formatted(base)));
     define("unnamed", qcow2Disk(top, "vda", ""));
 
-    group.other("vm", "add", "guess", "--schedule", "1d");
+    group.runForked("vm", "add", "guess", "--schedule", "1d");
     restore("guess", "--as", "guess2", "--format", "raw");
 
     assertThat(source("guess2", "vda")).hasSameBinaryContentAs(base);
     host.virsh("undefine", "guess");
-    assertThat(group.refused("vm", "add", "unnamed", "--schedule", "1d"))
+    assertThat(group.runExpectingError("vm", "add", "unnamed", "--schedule", "1d"))
         .contains("guessing it is unsafe");
   }
 
@@ -337,16 +340,16 @@ class UnusualVmsIT {
   void aDiskIsDurableOnceARestoreWithStartHasSucceeded() throws Exception {
     Path original = image("soon-a", 36);
     define("soon", disk(original, "vda"));
-    group.other("vm", "add", "soon", "--schedule", "1d");
+    group.runForked("vm", "add", "soon", "--schedule", "1d");
 
     restore("soon", "--as", "soon2", "--start");
     host.killQemu("soon2");
 
-    assertThat(original).hasBinaryContent(host.raw(source("soon2", "vda")));
+    assertThat(original).hasBinaryContent(host.readRaw(source("soon2", "vda")));
   }
 
   @Test
-  void addingAMachineFailsIfItsStorageServerDiesMeanwhile() throws Throwable {
+  void addingAVmFailsIfItsStorageServerDiesMeanwhile() throws Throwable {
     define("dies", disk(image("dies-a", 37), "vda"));
     var addition =
         new AddVmRequest(
@@ -376,14 +379,14 @@ class UnusualVmsIT {
     }
 
     Await.until("s0 is back", () -> group.backstay("vm", "list").out().contains("dies"));
-    group.other("vm", "add", "dies", "--schedule", "1d");
+    group.runForked("vm", "add", "dies", "--schedule", "1d");
     assertThat(group.points("dies-vda")).hasSize(1);
   }
 
   @Test
   void theOverviewShowsTheSizeOfTheDisksWithoutTheDefinition() throws Exception {
     define("sized", disk(image("sized-a", 38), "vda"));
-    group.other("vm", "add", "sized", "--schedule", "1d");
+    group.runForked("vm", "add", "sized", "--schedule", "1d");
 
     try (LocalGroup local = group.local()) {
       GroupClient client = local.client();
@@ -425,8 +428,8 @@ class UnusualVmsIT {
   private JsonNode restore(String... arguments) throws Exception {
     List<String> line = new ArrayList<>(List.of("vm", "restore", "--to", directory.toString()));
     line.addAll(List.of(arguments));
-    JsonNode restored = group.other(line.toArray(String[]::new));
-    assertThat(Schema.of("vm-restore").misfits(restored)).isEmpty();
+    JsonNode restored = group.runForked(line.toArray(String[]::new));
+    assertThat(SchemaValidator.of("vm-restore").violations(restored)).isEmpty();
     return restored;
   }
 

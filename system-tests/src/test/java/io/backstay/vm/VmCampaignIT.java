@@ -8,8 +8,8 @@ import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.ProgramRunner;
 import io.backstay.seam.Env;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,7 +68,7 @@ class VmCampaignIT {
     NO_SPACE
   }
 
-  private final long seed = Sample.seed();
+  private final long seed = CaseSampler.seed();
   private final Random random = new Random(seed);
   private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
 
@@ -81,10 +81,10 @@ class VmCampaignIT {
   /** Duration of an undisturbed backup. */
   private int backupMillis;
 
-  private final Sums sums = new Sums();
+  private final Totals totals = new Totals();
 
   /** Totals over all rounds. */
-  private static final class Sums {
+  private static final class Totals {
     final Map<Event, Integer> events = new EnumMap<>(Event.class);
     final Map<Event, Integer> duringABackup = new EnumMap<>(Event.class);
     int rounds;
@@ -121,9 +121,9 @@ class VmCampaignIT {
   }
 
   /** The newest point of a disk that was compared. */
-  private record Known(long gid, byte[] content) {}
+  private record VerifiedPoint(long gid, byte[] content) {}
 
-  private final Map<String, Known> known = new HashMap<>();
+  private final Map<String, VerifiedPoint> known = new HashMap<>();
 
   @Test
   void eachPointIsConsistentDespiteFailures() throws Exception {
@@ -141,19 +141,19 @@ class VmCampaignIT {
       vm.switchOff();
       old = vm.disks();
       vm.switchOn();
-      group.other("vm", "add", "web", "--schedule", "3650d"); // never due during the test
+      group.runForked("vm", "add", "web", "--schedule", "3650d"); // never due during the test
       Instant newest = round(0, Event.NOTHING, check(Instant.MIN));
       for (int round = 1; round < ROUNDS; round++) {
         int at = (round - 1) % events.size();
         if (at == 0) {
           Collections.shuffle(events, random);
-          System.out.println(sums);
+          System.out.println(totals);
         }
         newest = round(round, events.get(at), newest);
       }
       checkAll();
     } finally {
-      System.out.println(sums);
+      System.out.println(totals);
       if (hasOwnSpace) programRunner.run("umount", "--lazy", second.toString());
     }
   }
@@ -164,7 +164,7 @@ class VmCampaignIT {
     double backedUp = secondsSince(begun);
     group.awaitArchive("web-vda");
     Instant newest = check(before);
-    sums.rounds++;
+    totals.rounds++;
     System.out.printf(
         Locale.ROOT,
         "%3d %-16s %d tries, %.1f s, then compared in %.1f s%n",
@@ -184,24 +184,25 @@ class VmCampaignIT {
   private int backUp(Event event) throws Exception {
     vm.awaitWrites(5);
     long begun = System.nanoTime();
-    CompletableFuture<LiveGroup.Ran> disturbed = CompletableFuture.supplyAsync(this::backUp);
+    CompletableFuture<LiveGroup.CommandResult> disturbed =
+        CompletableFuture.supplyAsync(this::backUp);
     if (event != Event.NOTHING) Env.system().sleep(Duration.ofMillis(random.nextInt(backupMillis)));
-    sums.events.merge(event, 1, Integer::sum);
-    sums.duringABackup.merge(event, disturbed.isDone() ? 0 : 1, Integer::sum);
+    totals.events.merge(event, 1, Integer::sum);
+    totals.duringABackup.merge(event, disturbed.isDone() ? 0 : 1, Integer::sum);
     make(event, disturbed);
-    LiveGroup.Ran ran = disturbed.join();
+    LiveGroup.CommandResult commandResult = disturbed.join();
     if (event == Event.NOTHING) backupMillis = (int) (secondsSince(begun) * 1000);
     int tries = 1;
-    for (; ran.exitCode() != 0 && tries < TRIES_MAX; tries++) {
-      System.out.println("    " + ran.err().lines().toList().getLast());
-      ran = backUp();
+    for (; commandResult.exitCode() != 0 && tries < TRIES_MAX; tries++) {
+      System.out.println("    " + commandResult.err().lines().toList().getLast());
+      commandResult = backUp();
     }
-    ran.fitting("backup-several");
+    commandResult.successJson("backup-several");
     requireGuestIsWell();
     return tries;
   }
 
-  private LiveGroup.Ran backUp() {
+  private LiveGroup.CommandResult backUp() {
     return group.backstay("backup", "hash", "web-*");
   }
 
@@ -209,7 +210,7 @@ class VmCampaignIT {
   private void requireGuestIsWell() throws Exception {
     assertThat(vm.virsh("domstate", "web")).isEqualTo("running");
     long errors = vm.errors();
-    sums.guestErrors += errors;
+    totals.guestErrors += errors;
     assertThat(errors).as("errors that the guest saw").isZero();
     vm.awaitWrites(5);
   }
@@ -229,13 +230,13 @@ class VmCampaignIT {
         vm.switchOff();
         backup.join();
         old = vm.disks();
-        backUp().fitting("backup-several");
+        backUp().successJson("backup-several");
         check(Instant.MIN);
         vm.switchOn();
       }
       case SET_BACK -> {
         vm.switchOff();
-        vm.setBack(old);
+        vm.rollBackDisks(old);
         vm.switchOn();
       }
       // The following events are not possible while libvirt is running the backup.
@@ -283,19 +284,19 @@ class VmCampaignIT {
   /** Compares what the backup read with what the guest had changed since the previous point. */
   private void count(String volume, NavigableMap<Instant, Long> points, byte[] content) {
     long gid = points.lastEntry().getValue();
-    Known before = known.put(volume, new Known(gid, content));
+    VerifiedPoint before = known.put(volume, new VerifiedPoint(gid, content));
     if (before == null || points.lowerEntry(points.lastKey()).getValue() != before.gid()) return;
     JsonNode result = group.backstay("run", "show", "hash-backup/" + volume).json().path("result");
     if (result.path("gid").asLong() != gid) return;
     long read = result.path("bytesCompared").asLong();
     if (read == content.length) {
-      sums.wholeDisks++;
+      totals.wholeDisks++;
       return;
     }
-    sums.increments++;
-    sums.read += read;
-    sums.changed += changed(before.content(), content, BLOCK_BYTES);
-    sums.changedRanges += changed(before.content(), content, MIB);
+    totals.increments++;
+    totals.read += read;
+    totals.changed += changed(before.content(), content, BLOCK_BYTES);
+    totals.changedRanges += changed(before.content(), content, MIB);
   }
 
   /** Total size of the blocks that differ, in bytes. */
@@ -316,14 +317,14 @@ class VmCampaignIT {
     NavigableMap<Instant, Long> second = group.points("web-vdb");
     List<Instant> both = first.keySet().stream().filter(second::containsKey).toList();
     both.parallelStream().forEach(time -> check(time, first.get(time), second.get(time)));
-    sums.comparedAgain = both.size();
+    totals.comparedAgain = both.size();
     assertThat(both).hasSizeGreaterThan(ROUNDS);
   }
 
   private byte[][] check(Instant time, long first, long second) {
     try {
       byte[][] disks = {group.read("web-vda", first), group.read("web-vdb", second)};
-      vm.moment(disks[0], disks[1]);
+      vm.lastConsistentWrite(disks[0], disks[1]);
       return disks;
     } catch (IOException | AssertionError e) {
       throw new AssertionError("the points of %s, gid %d and %d".formatted(time, first, second), e);

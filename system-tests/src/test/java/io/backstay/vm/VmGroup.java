@@ -36,26 +36,27 @@ final class VmGroup implements AutoCloseable {
 
   static VmGroup up(Path directory, TestVm vm) throws Exception {
     VmGroup group = new VmGroup(directory, vm);
-    group.other("up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
+    group.runForked(
+        "up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
     return group;
   }
 
   /** Runs a command in this process. */
-  LiveGroup.Ran backstay(String... arguments) {
+  LiveGroup.CommandResult backstay(String... arguments) {
     return group.backstay(arguments);
   }
 
   /**
    * Runs a command in its own process, so that the servers it starts find the test's {@code virsh}.
    */
-  JsonNode other(String... arguments) throws Exception {
+  JsonNode runForked(String... arguments) throws Exception {
     int exit = exit(arguments);
     assertThat(exit).as(Files.readString(directory.resolve("err"))).isZero();
     return Cbor.jsonMapper().readTree(directory.resolve("out").toFile());
   }
 
-  /** Like {@link #other}, for a command that must fail. Returns all of its output. */
-  String refused(String... arguments) throws Exception {
+  /** Like {@link #runForked}, for a command that must fail. Returns all of its output. */
+  String runExpectingError(String... arguments) throws Exception {
     assertThat(exit(arguments)).isNotZero();
     return Files.readString(directory.resolve("out")) + Files.readString(directory.resolve("err"));
   }
@@ -106,14 +107,14 @@ final class VmGroup implements AutoCloseable {
   /** The gids of a volume's points by their times. */
   NavigableMap<Instant, Long> points(String volume) {
     NavigableMap<Instant, Long> points = new TreeMap<>();
-    for (JsonNode point : backstay("point", "list", volume).fitting("point-list"))
+    for (JsonNode point : backstay("point", "list", volume).successJson("point-list"))
       points.put(Instant.parse(point.path("time").asText()), point.path("gid").asLong());
     return points;
   }
 
   byte[] read(String volume, long gid) throws IOException {
     JsonNode export =
-        backstay("export", "open", volume, "--gid", Long.toString(gid)).fitting("export-open");
+        backstay("export", "open", volume, "--gid", Long.toString(gid)).successJson("export-open");
     String name = export.path("name").asText();
     try (NbdBlockDevice disk =
         NbdBlockDevice.connect(
@@ -126,7 +127,7 @@ final class VmGroup implements AutoCloseable {
       }
       return all;
     } finally {
-      backstay("export", "close", volume, name, "--yes").fitting("export-close");
+      backstay("export", "close", volume, name, "--yes").successJson("export-close");
     }
   }
 

@@ -66,15 +66,15 @@ public final class ConcurrencyRules {
 
   private ConcurrencyRules() {}
 
-  private static void allow(OperationKind one, OperationKind... others) {
+  private static void allow(OperationKind kind, OperationKind... others) {
     for (OperationKind other : others) {
-      COMPATIBLE.get(one).add(other);
-      COMPATIBLE.get(other).add(one);
+      COMPATIBLE.get(kind).add(other);
+      COMPATIBLE.get(other).add(kind);
     }
   }
 
-  public static boolean canRunConcurrently(OperationKind one, OperationKind other) {
-    return COMPATIBLE.get(one).contains(other);
+  public static boolean canRunConcurrently(OperationKind kind, OperationKind other) {
+    return COMPATIBLE.get(kind).contains(other);
   }
 
   /**

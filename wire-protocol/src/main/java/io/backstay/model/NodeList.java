@@ -108,7 +108,7 @@ public record NodeList(
 
   /** The next list, in which this node is added or replaces the node with its name. */
   public NodeList withNode(Node node) {
-    Stream<Node> others = nodes.stream().filter(one -> !one.name().equals(node.name()));
+    Stream<Node> others = nodes.stream().filter(existing -> !existing.name().equals(node.name()));
     return nextVersion(voters, authority, Stream.concat(others, Stream.of(node)).toList());
   }
 

@@ -22,7 +22,7 @@ public final class PoolNames {
       throw new IllegalArgumentException(
           "'%s' is not a valid disk: give the absolute path of its mount point on the archive's host"
               .formatted(path));
-    return "/" + String.join("/", parts(path));
+    return "/" + String.join("/", pathSegments(path));
   }
 
   /**
@@ -37,11 +37,11 @@ public final class PoolNames {
           "'%s' is not a valid object: give a volume, or one of its files such as vol0/image-1.raw"
               .formatted(name));
     Names.requireValid("volume", volumeOf(name));
-    return String.join("/", parts(name));
+    return String.join("/", pathSegments(name));
   }
 
   public static String volumeOf(String object) {
-    return parts(object).getFirst();
+    return pathSegments(object).getFirst();
   }
 
   /** The path of an object below the pool's root. */
@@ -59,10 +59,10 @@ public final class PoolNames {
         && !path.isEmpty()
         && path.length() <= CHARACTERS_MAX
         && path.chars().noneMatch(Character::isISOControl)
-        && parts(path).stream().noneMatch(part -> part.equals(".") || part.equals(".."));
+        && pathSegments(path).stream().noneMatch(part -> part.equals(".") || part.equals(".."));
   }
 
-  private static List<String> parts(String path) {
+  private static List<String> pathSegments(String path) {
     return Stream.of(path.split("/", -1)).filter(part -> !part.isEmpty()).toList();
   }
 }

@@ -37,15 +37,16 @@ public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
   }
 
   public boolean isRevoked(AccessToken token) {
-    return !token.issued().isAfter(upTo) || tokens.stream().anyMatch(one -> one.matches(token));
+    return !token.issued().isAfter(upTo)
+        || tokens.stream().anyMatch(revokedToken -> revokedToken.matches(token));
   }
 
   /** These revocations, plus one pass. */
   public RevocationList withRevoked(RevokedToken token, Instant now) {
     List<RevokedToken> all = new ArrayList<>(tokens);
-    all.removeIf(one -> one.id().equals(token.id()));
+    all.removeIf(revokedToken -> revokedToken.id().equals(token.id()));
     all.add(token);
-    if (all.size() > TOKENS_MAX) all.removeIf(one -> one.end().isBefore(now));
+    if (all.size() > TOKENS_MAX) all.removeIf(revokedToken -> revokedToken.end().isBefore(now));
     RevocationList next = new RevocationList(upTo, all);
     return all.size() > TOKENS_MAX
         ? next.withAllUpTo(
@@ -57,6 +58,6 @@ public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
   public RevocationList withAllUpTo(Instant time) {
     if (!time.isAfter(upTo)) return this;
     return new RevocationList(
-        time, tokens.stream().filter(one -> one.issued().isAfter(time)).toList());
+        time, tokens.stream().filter(token -> token.issued().isAfter(time)).toList());
   }
 }

@@ -59,12 +59,12 @@ public record ShippingSettings(
 
   ShippingSettings withoutProxy(String proxy) {
     return new ShippingSettings(
-        proxies.stream().filter(one -> !one.equals(proxy)).toList(),
+        proxies.stream().filter(proxyName -> !proxyName.equals(proxy)).toList(),
         releaseOn,
         compression,
         bytesPerSecondMax,
         diffBytesPerSecondMax,
-        formerProxies.stream().filter(one -> !one.equals(proxy)).toList());
+        formerProxies.stream().filter(proxyName -> !proxyName.equals(proxy)).toList());
   }
 
   /** The default settings, with these proxies. */

@@ -231,8 +231,8 @@ public record VolumeRecord(
     return Stream.concat(archives.stream(), more.stream()).distinct().toList();
   }
 
-  private static List<String> without(List<String> archives, String one) {
-    return archives.stream().filter(archive -> !archive.equals(one)).toList();
+  private static List<String> without(List<String> archives, String excluded) {
+    return archives.stream().filter(archive -> !archive.equals(excluded)).toList();
   }
 
   // ---- multiple storage servers (rule R8)
@@ -249,7 +249,7 @@ public record VolumeRecord(
   }
 
   public Optional<Standby> standby(String server) {
-    return standbys.stream().filter(one -> one.storage().equals(server)).findFirst();
+    return standbys.stream().filter(standby -> standby.storage().equals(server)).findFirst();
   }
 
   /** A copy of this record with the device and log used on the given storage server. */
@@ -264,7 +264,7 @@ public record VolumeRecord(
 
   /** The next version of this record, in which a standby and the target swap roles. */
   public VolumeRecord withTarget(String server) {
-    Stream<Standby> others = standbys.stream().filter(one -> !one.storage().equals(server));
+    Stream<Standby> others = standbys.stream().filter(standby -> !standby.storage().equals(server));
     return builderFor(standby(server).orElseThrow())
         .version(version + 1)
         .storage(server)

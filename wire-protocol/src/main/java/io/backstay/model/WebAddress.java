@@ -32,7 +32,7 @@ public record WebAddress(String listen, Optional<String> url, Optional<Tls> tls)
           "'%s' is not an address for the console: use HOST:PORT".formatted(listen));
     url = url.map(WebAddress::validateUrl);
     boolean isEncrypted =
-        tls.isPresent() || url.filter(one -> one.startsWith("https:")).isPresent();
+        tls.isPresent() || url.filter(address -> address.startsWith("https:")).isPresent();
     if (!isEncrypted && !isLoopback(ServerRecord.hostOf(listen)))
       throw new IllegalArgumentException(
           "the console cannot use plain HTTP on %s: specify a TLS certificate, or the https URL of a reverse proxy"

@@ -56,7 +56,7 @@ public final class ContentUuidReader {
   }
 
   private static boolean isZero(byte[] bytes) {
-    for (byte one : bytes) if (one != 0) return false;
+    for (byte value : bytes) if (value != 0) return false;
     return true;
   }
 

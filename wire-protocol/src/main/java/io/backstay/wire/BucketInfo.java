@@ -101,7 +101,7 @@ public record BucketInfo(
   public record Damage(int points, boolean ofNewest, String found) {}
 
   public Optional<BucketCopy> findCopy(String volume) {
-    return copies.stream().filter(one -> one.volume().equals(volume)).findFirst();
+    return copies.stream().filter(copy -> copy.volume().equals(volume)).findFirst();
   }
 
   /** Whether the bucket may have points of the volume. True as long as that is unknown. */

@@ -178,7 +178,8 @@ public sealed interface Command {
     public QueryPaths {
       queries = List.copyOf(queries);
       if (!queries.stream()
-          .allMatch(one -> one instanceof ExamineDevice || one instanceof FindDefaultPaths))
+          .allMatch(
+              command -> command instanceof ExamineDevice || command instanceof FindDefaultPaths))
         throw new IllegalArgumentException("all queries must be about paths");
     }
   }

@@ -119,11 +119,11 @@ public record NodeInfo(
     return offsets.values().stream()
         .filter(other -> !clocksAgree(other, own))
         .anyMatch(other ->
-            2 * offsets.values().stream().filter(one -> clocksAgree(one, other)).count()
+            2 * offsets.values().stream().filter(duration -> clocksAgree(duration, other)).count()
                 > offsets.size());
   }
 
-  private static boolean clocksAgree(Duration one, Duration other) {
-    return one.minus(other).abs().compareTo(CLOCK_SKEW_MAX) <= 0;
+  private static boolean clocksAgree(Duration duration, Duration other) {
+    return duration.minus(other).abs().compareTo(CLOCK_SKEW_MAX) <= 0;
   }
 }

@@ -79,7 +79,7 @@ public record ReplicaRepairInfo(
   /** The number of volumes that wait for this reason. */
   public int waitingCount(Reason reason) {
     return waiting.stream()
-        .filter(one -> one.reason() == reason)
+        .filter(volumes -> volumes.reason() == reason)
         .mapToInt(WaitingVolumes::count)
         .sum();
   }

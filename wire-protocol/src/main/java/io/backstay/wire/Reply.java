@@ -270,7 +270,9 @@ public sealed interface Reply {
     }
 
     public Optional<ReportedProblem> findProblem(ReportedProblem.Kind... kinds) {
-      return problems.stream().filter(one -> List.of(kinds).contains(one.kind())).findFirst();
+      return problems.stream()
+          .filter(problem -> List.of(kinds).contains(problem.kind()))
+          .findFirst();
     }
 
     /** The NBD clients of a served volume, apart from its attached device. */
@@ -529,7 +531,7 @@ public sealed interface Reply {
 
     /** Empty if the server is not an archive that uses this bucket. */
     public Optional<BucketInfo> bucket(String name) {
-      return buckets.stream().filter(one -> one.name().equals(name)).findFirst();
+      return buckets.stream().filter(bucket -> bucket.name().equals(name)).findFirst();
     }
 
     public Volumes {
@@ -730,7 +732,7 @@ public sealed interface Reply {
           schedules,
           paths,
           Optional.empty(),
-          Optional.of(revocations).filter(some -> !some.equals(RevocationList.NONE)),
+          Optional.of(revocations).filter(list -> !list.equals(RevocationList.NONE)),
           Optional.empty(),
           Optional.empty());
     }

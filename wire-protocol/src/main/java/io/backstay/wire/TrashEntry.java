@@ -55,8 +55,8 @@ public record TrashEntry(
   /** The most recently cleared volume whose name or copy name matches. */
   public static Optional<TrashEntry> volume(List<TrashEntry> newestFirst, String name) {
     return newestFirst.stream()
-        .filter(one -> one.gid().isEmpty())
-        .filter(one -> one.copy().equals(name) || one.volume().equals(name))
+        .filter(trash -> trash.gid().isEmpty())
+        .filter(trash -> trash.copy().equals(name) || trash.volume().equals(name))
         .findFirst();
   }
 

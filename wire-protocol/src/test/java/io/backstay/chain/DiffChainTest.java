@@ -1,8 +1,8 @@
 package io.backstay.chain;
 
-import static io.backstay.chain.Notation.diff;
-import static io.backstay.chain.Notation.diffs;
-import static io.backstay.chain.Notation.snap;
+import static io.backstay.chain.WalbNotation.diff;
+import static io.backstay.chain.WalbNotation.diffs;
+import static io.backstay.chain.WalbNotation.snap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -76,8 +76,8 @@ class DiffChainTest {
     "0-->3 C, 3-->4 M,   the first was compared",
     "0-->3,   3-->4 MC,  the second was compared"
   })
-  void incompatibleDiffsCannotBeMerged(String earlier, String later, String why) {
-    assertThat(DiffChain.canMerge(diff(earlier), diff(later))).as(why).isFalse();
+  void incompatibleDiffsCannotBeMerged(String earlier, String later, String reason) {
+    assertThat(DiffChain.canMerge(diff(earlier), diff(later))).as(reason).isFalse();
     assertThatIllegalArgumentException()
         .isThrownBy(() -> DiffChain.merge(diff(earlier), diff(later)));
   }

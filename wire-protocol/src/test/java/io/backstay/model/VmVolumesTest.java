@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Rule V14. */
 class VmVolumesTest {
   @Test
-  void aMachineIsSelectedWithItsFutureDisksAndNothingElse() {
+  void aVmIsSelectedWithItsFutureDisksAndNothingElse() {
     assertThat(List.of("web-vda", "web-sdab", "web-definition"))
         .allMatch(Names.selectorPattern("vm:web").asMatchPredicate());
     assertThat(List.of("web", "web-2-vda", "web-data", "website-vda"))
@@ -29,7 +29,7 @@ class VmVolumesTest {
   }
 
   @Test
-  void aPermissionCoversOneMachineAndOneServer() throws BackstayException {
+  void aPermissionCoversOneVmAndOneServer() throws BackstayException {
     var access = new VmReadPermission("g", "vm:web", Optional.of("s1"));
     access.requireAllowed("s1", "web-vdb", "s0");
 

@@ -2,7 +2,7 @@ package io.backstay.seam;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class PeriodicTaskTest {
-  private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv clock = new ManualEnv(Instant.EPOCH, 1);
   private final MonitoredEnv time = new MonitoredEnv(clock);
 
   @Test

@@ -8,7 +8,7 @@ import java.util.Arrays;
 public enum FileDamage {
   MISSING {
     @Override
-    public void on(Directory directory, String file) throws IOException {
+    public void applyTo(Directory directory, String file) throws IOException {
       directory.read(file); // a test without a file would prove nothing
       directory.delete(file);
       directory.sync();
@@ -16,26 +16,26 @@ public enum FileDamage {
   },
   EMPTY {
     @Override
-    public void on(Directory directory, String file) throws IOException {
+    public void applyTo(Directory directory, String file) throws IOException {
       directory.read(file);
       directory.writeAtomically(file, new byte[0]);
     }
   },
   HALF {
     @Override
-    public void on(Directory directory, String file) throws IOException {
+    public void applyTo(Directory directory, String file) throws IOException {
       byte[] content = directory.read(file);
       directory.writeAtomically(file, Arrays.copyOf(content, content.length / 2));
     }
   },
   ONE_BIT {
     @Override
-    public void on(Directory directory, String file) throws IOException {
+    public void applyTo(Directory directory, String file) throws IOException {
       byte[] content = directory.read(file);
       content[content.length / 2] ^= 1;
       directory.writeAtomically(file, content);
     }
   };
 
-  public abstract void on(Directory directory, String file) throws IOException;
+  public abstract void applyTo(Directory directory, String file) throws IOException;
 }

@@ -9,15 +9,16 @@ import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** One end of a connection of a {@link MemoryWire}. */
+/** One end of a connection of a {@link MemoryNetworkFabric}. */
 final class MemoryChannel implements Channel {
-  private final MemoryWire wire;
+  private final MemoryNetworkFabric wire;
   private final MemoryNetwork owner;
   private final Peer peer;
   private final MemoryPipe out;
   private final MemoryPipe in;
 
-  MemoryChannel(MemoryWire wire, MemoryNetwork owner, Peer peer, MemoryPipe out, MemoryPipe in) {
+  MemoryChannel(
+      MemoryNetworkFabric wire, MemoryNetwork owner, Peer peer, MemoryPipe out, MemoryPipe in) {
     this.wire = wire;
     this.owner = owner;
     this.peer = peer;
@@ -37,7 +38,7 @@ final class MemoryChannel implements Channel {
   @Override
   public void send(Frame frame) throws IOException, InterruptedException {
     try (var payload = frame.payload()) {
-      wire.operation(owner, "send " + frame.message().getClass().getSimpleName(), peer.name());
+      wire.onOperation(owner, "send " + frame.message().getClass().getSimpleName(), peer.name());
       ByteBuffer prefix = FrameCodec.encodePrefix(frame);
       ByteBuffer bytes = ByteBuffer.allocate(prefix.remaining() + payload.sizeBytes());
       bytes.put(prefix).put(payload.bytes()).flip();
@@ -51,7 +52,7 @@ final class MemoryChannel implements Channel {
 
   @Override
   public Frame receive() throws IOException, InterruptedException {
-    wire.operation(owner, "receive", peer.name());
+    wire.onOperation(owner, "receive", peer.name());
     try {
       ByteBuffer bytes = in.receive();
       owner.requireAlive();

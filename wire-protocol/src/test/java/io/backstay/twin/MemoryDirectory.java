@@ -179,7 +179,7 @@ final class MemoryDirectory implements Directory {
     return disk.operate(mount, operation + " " + pathOf(Directory.requireValidName(name)), action);
   }
 
-  private void make(String name, MemoryNode node) throws IOException {
+  private void make(String name, MemoryInode node) throws IOException {
     if (folder.isRemoved()) throw new NoSuchFileException(pathOf(name));
     disk.requireSpace(pathOf(name));
     folder.bind(name, node);

@@ -13,7 +13,7 @@ class MemoryDirectoryTest extends DirectoryContract {
 
   @Override
   protected Directory afterProcessDeath() {
-    disk.processDeath();
+    disk.killProcess();
     return disk.directory("/state");
   }
 }

@@ -53,8 +53,8 @@ public final class MemoryDisk {
   private boolean reflinks;
   private volatile Optional<FrozenDisk.ChangedExtents> bitmap = Optional.empty();
   private boolean stamps = true;
-  private boolean faultsAct = true;
-  private final Map<String, MemoryShared.Pages> shared = new TreeMap<>();
+  private boolean faultsEnabled = true;
+  private final Map<String, FakeSharedMemory.Pages> shared = new TreeMap<>();
   private final List<Mount> mounts = new ArrayList<>();
   private Mount only = new Mount("process 1");
   private int lives = 1;
@@ -91,11 +91,11 @@ public final class MemoryDisk {
     }
 
     public DeviceProvider devices() {
-      return new MemoryDevices(MemoryDisk.this, this);
+      return new MemoryDeviceProvider(MemoryDisk.this, this);
     }
 
-    public SharedMemoryStore sharedMemories() {
-      return new MemorySharedMemories(MemoryDisk.this, this);
+    public SharedMemoryStore sharedMemoryStore() {
+      return new FakeSharedMemoryStore(MemoryDisk.this, this);
     }
 
     /**
@@ -121,7 +121,7 @@ public final class MemoryDisk {
 
   /**
    * The mount of the only process, or a new one if the last process is dead. A hook that may run in
-   * a background thread should kill this mount: by the time that it runs, {@link #processDeath}
+   * a background thread should kill this mount: by the time that it runs, {@link #killProcess}
    * could already mean the next process.
    */
   public Mount current() {
@@ -142,12 +142,12 @@ public final class MemoryDisk {
   }
 
   /** For the only process of this host. */
-  public SharedMemoryStore sharedMemories() {
-    return current().sharedMemories();
+  public SharedMemoryStore sharedMemoryStore() {
+    return current().sharedMemoryStore();
   }
 
   /** Kills the only process of this host; {@link #directory} then serves the next one. */
-  public void processDeath() {
+  public void killProcess() {
     current().die();
   }
 
@@ -164,7 +164,7 @@ public final class MemoryDisk {
   }
 
   /** All processes die, and all of their data is lost. */
-  public void loss() {
+  public void wipe() {
     locked(() -> {
       only.die();
       mounts.forEach(Mount::die);
@@ -180,18 +180,18 @@ public final class MemoryDisk {
    * later.
    */
   public MemoryDisk copy() {
-    return copy(MemoryFolder::twin);
+    return copy(MemoryFolder::durableCopy);
   }
 
   /** What a power loss at this moment might leave. This host goes on undisturbed. */
   public MemoryDisk copyAfterPowerLoss(RandomGenerator random) {
-    return copy(folder -> folder.twinAfterPowerLoss(random));
+    return copy(folder -> folder.copyAfterPowerLoss(random));
   }
 
-  private MemoryDisk copy(UnaryOperator<MemoryFolder> twin) {
+  private MemoryDisk copy(UnaryOperator<MemoryFolder> copier) {
     MemoryDisk copy = new MemoryDisk(alignmentBytes);
     locked(() -> {
-      copy.root = twin.apply(root);
+      copy.root = copier.apply(root);
       copy.inodes = inodes;
       copy.boots = boots + 1;
       copy.reflinks = reflinks;
@@ -230,18 +230,18 @@ public final class MemoryDisk {
    * Sets whether sources can be frozen, as with XFS and Btrfs. By default they cannot, as with
    * ext4.
    */
-  public void canFreeze(boolean can) {
+  public void setFreezeSupported(boolean can) {
     locked(() -> reflinks = can);
   }
 
   /** From now on, frozen files report only these changes, like the disks of a virtual machine. */
   public void reportChanges(FrozenDisk.ChangedExtents changes) {
-    canFreeze(true);
+    setFreezeSupported(true);
     bitmap = Optional.of(changes);
   }
 
   /** Sets whether there is evidence of writes. By default, there is. */
-  public void canStamp(boolean can) {
+  public void setStampsSupported(boolean can) {
     locked(() -> stamps = can);
   }
 
@@ -250,32 +250,32 @@ public final class MemoryDisk {
     locked(() -> faults.failNextFlush(path));
   }
 
-  /** Makes reads of the range fail until {@link #healFaults}. */
+  /** Makes reads of the range fail until {@link #clearFaults}. */
   public void failReads(String path, long from, long to) {
     locked(() -> faults.failReads(path, from, to));
   }
 
-  /** Makes writes to the range fail until {@link #healFaults}. */
+  /** Makes writes to the range fail until {@link #clearFaults}. */
   public void failWrites(String path, long from, long to) {
     locked(() -> faults.failWrites(path, from, to));
   }
 
   /** Clears all read, write and flush failures. Flipped bits remain. */
-  public void healFaults() {
+  public void clearFaults() {
     locked(faults::clear);
   }
 
   /** Sets whether failures and the space limit apply. A test turns them off to inspect the disk. */
-  public void faultsAct(boolean act) {
-    locked(() -> faultsAct = act);
+  public void faultsEnabled(boolean act) {
+    locked(() -> faultsEnabled = act);
   }
 
   /** Flips one bit of an existing file or block device. */
-  public void rot(String path, long offset, int bit) {
+  public void flipBit(String path, long offset, int bit) {
     locked(() -> {
       Path at = absolute(path);
       if (folders(at.getParent()).get(at.getFileName().toString()) instanceof MemoryFile file)
-        file.rot(offset, bit);
+        file.flipBit(offset, bit);
       else throw new IllegalArgumentException(path + " is a directory");
     });
   }
@@ -301,7 +301,7 @@ public final class MemoryDisk {
   }
 
   DiskFaults faults() {
-    return faultsAct ? faults : DiskFaults.NONE;
+    return faultsEnabled ? faults : DiskFaults.NONE;
   }
 
   Optional<FrozenDisk.ChangedExtents> bitmap() {
@@ -324,7 +324,7 @@ public final class MemoryDisk {
     return ++inodes;
   }
 
-  Map<String, MemoryShared.Pages> shared() {
+  Map<String, FakeSharedMemory.Pages> shared() {
     return shared;
   }
 
@@ -333,7 +333,7 @@ public final class MemoryDisk {
   }
 
   long freeBytes() {
-    return capacityBytes == Long.MAX_VALUE || !faultsAct
+    return capacityBytes == Long.MAX_VALUE || !faultsEnabled
         ? Long.MAX_VALUE
         : Math.max(0, capacityBytes - root.usedBytes());
   }
@@ -341,7 +341,7 @@ public final class MemoryDisk {
   /**
    * Sets the size of the file system. Other programs' files also count against {@link #capacity}.
    */
-  public void fileSystem(long bytes) {
+  public void setFileSystemBytes(long bytes) {
     locked(() -> fileSystemBytes = bytes);
   }
 

@@ -28,7 +28,7 @@ import java.util.random.RandomGenerator;
  *
  * <p>Not thread-safe: {@link MemoryDisk} holds its lock during every call.
  */
-final class MemoryFile implements MemoryNode {
+final class MemoryFile implements MemoryInode {
   static final int CHUNK_BYTES = 4096;
   static final int SECTOR_BYTES = 512;
   private static final int SECTORS = CHUNK_BYTES / SECTOR_BYTES;
@@ -81,20 +81,20 @@ final class MemoryFile implements MemoryNode {
   }
 
   @Override
-  public MemoryFile twin() {
-    MemoryFile twin = new MemoryFile(inode, blockDevice, sizeBytes);
-    twin.chunks.putAll(chunks);
-    twin.changes = changes;
-    return twin;
+  public MemoryFile durableCopy() {
+    MemoryFile copy = new MemoryFile(inode, blockDevice, sizeBytes);
+    copy.chunks.putAll(chunks);
+    copy.changes = changes;
+    return copy;
   }
 
   @Override
-  public MemoryFile twinAfterPowerLoss(RandomGenerator random) {
-    MemoryFile twin = twin();
-    twin.unflushed.putAll(unflushed);
-    twin.durableSizeBytes = durableSizeBytes;
-    twin.losePower(random);
-    return twin;
+  public MemoryFile copyAfterPowerLoss(RandomGenerator random) {
+    MemoryFile copy = durableCopy();
+    copy.unflushed.putAll(unflushed);
+    copy.durableSizeBytes = durableSizeBytes;
+    copy.losePower(random);
+    return copy;
   }
 
   @Override
@@ -120,13 +120,13 @@ final class MemoryFile implements MemoryNode {
   }
 
   /** Whether another process has opened it for writing. */
-  boolean isWrittenBeside(MemoryDisk.Mount process) {
-    writers.removeIf(one -> !one.isOpen());
-    return writers.stream().anyMatch(one -> !one.isOf(process));
+  boolean hasOtherWriter(MemoryDisk.Mount process) {
+    writers.removeIf(file -> !file.isOpen());
+    return writers.stream().anyMatch(file -> !file.isOwnedBy(process));
   }
 
   void write(MemoryOpenFile by) {
-    writers.removeIf(one -> !one.isOpen());
+    writers.removeIf(file -> !file.isOpen());
     writers.add(by);
   }
 
@@ -233,7 +233,7 @@ final class MemoryFile implements MemoryNode {
   }
 
   /** Flips a bit permanently: not even a power loss restores the old value. */
-  void rot(long offset, int bit) {
+  void flipBit(long offset, int bit) {
     long index = offset / CHUNK_BYTES;
     int at = (int) (offset % CHUNK_BYTES);
     chunks.put(index, flipped(chunks.getOrDefault(index, ZEROES), at, bit));

@@ -15,29 +15,29 @@ import java.util.random.RandomGenerator;
  *
  * <p>Not thread-safe: {@link MemoryDisk} holds its lock during every call.
  */
-final class MemoryFolder implements MemoryNode {
+final class MemoryFolder implements MemoryInode {
   private sealed interface Change {
-    void applyTo(Names names);
+    void applyTo(NameTable names);
   }
 
   /** Nodes by name. Each node has only one name. */
-  private static final class Names {
-    private final TreeMap<String, MemoryNode> nodes = new TreeMap<>();
+  private static final class NameTable {
+    private final TreeMap<String, MemoryInode> nodes = new TreeMap<>();
     private final Map<Long, String> byInode = new HashMap<>();
 
-    void put(String name, MemoryNode node) {
+    void put(String name, MemoryInode node) {
       remove(node);
-      MemoryNode before = nodes.put(name, node);
+      MemoryInode before = nodes.put(name, node);
       if (before != null) byInode.remove(before.inode());
       byInode.put(node.inode(), name);
     }
 
-    void remove(MemoryNode node) {
+    void remove(MemoryInode node) {
       String name = byInode.remove(node.inode());
       if (name != null) nodes.remove(name);
     }
 
-    void become(Names others) {
+    void replaceWith(NameTable others) {
       nodes.clear();
       nodes.putAll(others.nodes);
       byInode.clear();
@@ -46,23 +46,23 @@ final class MemoryFolder implements MemoryNode {
   }
 
   /** A node was created or renamed: it has this name and no other one. */
-  private record Bind(String name, MemoryNode node) implements Change {
+  private record Bind(String name, MemoryInode node) implements Change {
     @Override
-    public void applyTo(Names names) {
+    public void applyTo(NameTable names) {
       names.put(name, node);
     }
   }
 
-  private record Unbind(MemoryNode node) implements Change {
+  private record Unbind(MemoryInode node) implements Change {
     @Override
-    public void applyTo(Names names) {
+    public void applyTo(NameTable names) {
       names.remove(node);
     }
   }
 
   private final long inode;
-  private final Names names = new Names();
-  private final Names durable = new Names();
+  private final NameTable names = new NameTable();
+  private final NameTable durable = new NameTable();
   private final List<Change> unsynced = new ArrayList<>();
   private boolean removed;
 
@@ -71,22 +71,22 @@ final class MemoryFolder implements MemoryNode {
   }
 
   @Override
-  public MemoryFolder twin() {
-    MemoryFolder twin = new MemoryFolder(inode);
-    names.nodes.forEach((name, node) -> twin.bind(name, node.twin()));
-    twin.sync();
-    return twin;
+  public MemoryFolder durableCopy() {
+    MemoryFolder copy = new MemoryFolder(inode);
+    names.nodes.forEach((name, node) -> copy.bind(name, node.durableCopy()));
+    copy.sync();
+    return copy;
   }
 
   @Override
-  public MemoryFolder twinAfterPowerLoss(RandomGenerator random) {
-    Names left = new Names();
-    left.become(durable);
-    kept(random).forEach(change -> change.applyTo(left));
-    MemoryFolder twin = new MemoryFolder(inode);
-    left.nodes.forEach((name, node) -> twin.bind(name, node.twinAfterPowerLoss(random)));
-    twin.sync();
-    return twin;
+  public MemoryFolder copyAfterPowerLoss(RandomGenerator random) {
+    NameTable left = new NameTable();
+    left.replaceWith(durable);
+    survivingChanges(random).forEach(change -> change.applyTo(left));
+    MemoryFolder copy = new MemoryFolder(inode);
+    left.nodes.forEach((name, node) -> copy.bind(name, node.copyAfterPowerLoss(random)));
+    copy.sync();
+    return copy;
   }
 
   @Override
@@ -110,14 +110,14 @@ final class MemoryFolder implements MemoryNode {
   /**
    * @throws IllegalArgumentException if there is no such name; check with {@link #has} first
    */
-  MemoryNode get(String name) {
-    MemoryNode node = names.nodes.get(name);
+  MemoryInode get(String name) {
+    MemoryInode node = names.nodes.get(name);
     if (node == null) throw new IllegalArgumentException("nothing is called " + name);
     return node;
   }
 
   /** Gives the node this name instead of its old one. Another node with this name is removed. */
-  void bind(String name, MemoryNode node) {
+  void bind(String name, MemoryInode node) {
     change(new Bind(name, node));
   }
 
@@ -134,15 +134,15 @@ final class MemoryFolder implements MemoryNode {
   @Override
   public void losePower(RandomGenerator random) {
     removed = false;
-    kept(random).forEach(change -> change.applyTo(durable));
+    survivingChanges(random).forEach(change -> change.applyTo(durable));
     unsynced.clear();
-    names.become(durable);
+    names.replaceWith(durable);
     names.nodes.values().forEach(node -> node.losePower(random));
   }
 
   @Override
   public long usedBytes() {
-    return names.nodes.values().stream().mapToLong(MemoryNode::usedBytes).sum();
+    return names.nodes.values().stream().mapToLong(MemoryInode::usedBytes).sum();
   }
 
   long usedInodes() {
@@ -151,7 +151,7 @@ final class MemoryFolder implements MemoryNode {
         .sum();
   }
 
-  private List<Change> kept(RandomGenerator random) {
+  private List<Change> survivingChanges(RandomGenerator random) {
     return switch (random.nextInt(4)) {
       case 0 -> List.of();
       case 1 -> List.copyOf(unsynced);

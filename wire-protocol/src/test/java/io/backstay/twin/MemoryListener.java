@@ -9,12 +9,12 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.locks.Condition;
 
-/** An address of a {@link MemoryWire} at which a server accepts connections. */
+/** An address of a {@link MemoryNetworkFabric} at which a server accepts connections. */
 final class MemoryListener implements Network.Listener {
   /** Maximum number of connections that wait for {@link #accept}. Further ones are refused. */
   static final int BACKLOG = 128;
 
-  private final MemoryWire wire;
+  private final MemoryNetworkFabric wire;
   private final MemoryNetwork owner;
   private final String address;
   private final CloseableLock lock = new CloseableLock();
@@ -22,7 +22,7 @@ final class MemoryListener implements Network.Listener {
   private final Deque<MemoryChannel> waiting = new ArrayDeque<>();
   private boolean closed;
 
-  MemoryListener(MemoryWire wire, MemoryNetwork owner, String address) {
+  MemoryListener(MemoryNetworkFabric wire, MemoryNetwork owner, String address) {
     this.wire = wire;
     this.owner = owner;
     this.address = address;
@@ -48,7 +48,7 @@ final class MemoryListener implements Network.Listener {
 
   @Override
   public Channel accept() throws ChannelClosedException, InterruptedException {
-    wire.operation(owner, "accept", address);
+    wire.onOperation(owner, "accept", address);
     try (var _ = lock.acquireInterruptibly()) {
       while (!closed && waiting.isEmpty()) arrival.await();
       if (closed) throw new ChannelClosedException("the listener at " + address + " is closed");

@@ -8,11 +8,11 @@ import java.util.random.RandomGenerator;
 
 /** The network as one simulated process sees it, with the identity from its certificate. */
 public final class MemoryNetwork implements Network {
-  private final MemoryWire wire;
+  private final MemoryNetworkFabric wire;
   private final Peer self;
   private volatile boolean dead;
 
-  public MemoryNetwork(MemoryWire wire, Peer self) {
+  public MemoryNetwork(MemoryNetworkFabric wire, Peer self) {
     this.wire = wire;
     this.self = self;
   }
@@ -31,7 +31,7 @@ public final class MemoryNetwork implements Network {
    * Kills the process: its listeners and connections are closed. The first few frames in flight
    * from it still arrive. All further operations of the process throw {@link ProcessDiedError}.
    */
-  public void processDeath(RandomGenerator random) {
+  public void killProcess(RandomGenerator random) {
     dead = true;
     wire.closeAllOf(this, random);
   }

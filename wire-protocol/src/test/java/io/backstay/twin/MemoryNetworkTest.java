@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Nested;
 class MemoryNetworkTest {
   @Nested
   class Contract extends ChannelContract {
-    private final MemoryWire wire = new MemoryWire(Env.system());
+    private final MemoryNetworkFabric wire = new MemoryNetworkFabric(Env.system());
 
     @Override
     protected Network network(Peer identity) {
@@ -20,7 +20,7 @@ class MemoryNetworkTest {
 
   @Nested
   class DelayedContract extends ChannelContract {
-    private final MemoryWire wire = new MemoryWire(Env.system());
+    private final MemoryNetworkFabric wire = new MemoryNetworkFabric(Env.system());
 
     @Override
     protected Network network(Peer identity) {

@@ -38,7 +38,7 @@ final class MemoryOpenFile {
     return !closed && !mount.isDead();
   }
 
-  boolean isOf(MemoryDisk.Mount process) {
+  boolean isOwnedBy(MemoryDisk.Mount process) {
     return mount.equals(process);
   }
 

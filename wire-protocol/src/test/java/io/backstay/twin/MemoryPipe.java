@@ -20,7 +20,7 @@ final class MemoryPipe {
   /** A sender waits while more than this is in flight, except for the first frame. */
   static final int BUFFER_BYTES = 4 << 20;
 
-  private record Parcel(ByteBuffer bytes, long arrivesAtNanos) {}
+  private record QueuedFrame(ByteBuffer bytes, long arrivesAtNanos) {}
 
   /** A wait without a time limit. */
   private static final Duration FOREVER = Duration.ofDays(36_500);
@@ -34,7 +34,7 @@ final class MemoryPipe {
   private final WakeSignal arrival;
 
   private final CloseableLock lock = new CloseableLock();
-  private final Deque<Parcel> parcels = new ArrayDeque<>();
+  private final Deque<QueuedFrame> parcels = new ArrayDeque<>();
   private long queuedBytes;
   private Optional<String> closed = Optional.empty();
 
@@ -54,7 +54,7 @@ final class MemoryPipe {
       if (closed.isPresent()) throw new ChannelClosedException(closed.get());
       if (queuedBytes > 0 && queuedBytes + bytes.remaining() > BUFFER_BYTES) return false;
       queuedBytes += bytes.remaining();
-      parcels.add(new Parcel(bytes, env.nanoTime() + delay.toNanos()));
+      parcels.add(new QueuedFrame(bytes, env.nanoTime() + delay.toNanos()));
       return true;
     }
   }
@@ -88,7 +88,7 @@ final class MemoryPipe {
     close(reason, keep);
   }
 
-  int parcelsOnTheirWay() {
+  int framesInFlight() {
     try (var _ = lock.acquire()) {
       return parcels.size();
     }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /** Which data a power failure may destroy, and which it must not. */
 class PowerLossIT {
-  private static final int SEEDS = Sample.isSoak() ? 300 : 60;
+  private static final int SEEDS = CaseSampler.isSoak() ? 300 : 60;
   private static final int SECTORS = 64;
 
   @Test

@@ -24,13 +24,13 @@ public final class TmpfsDisks implements AfterEachCallback {
     int first = paths.size();
     while (paths.size() < first + count) {
       String path = Files.createDirectory(directory.resolve("d" + paths.size())).toString();
-      Files.createDirectory(Path.of(hidden(path)));
+      Files.createDirectory(Path.of(hiddenPath(path)));
       paths.add(path);
       String options = "size=%dm,mode=755".formatted(mebibytes);
       assumeTrue(
-          run("mount", "--make-private", "-t", "tmpfs", "-o", options, "tmpfs", hidden(path)),
+          run("mount", "--make-private", "-t", "tmpfs", "-o", options, "tmpfs", hiddenPath(path)),
           "may not mount");
-      putBack(path);
+      reinsert(path);
     }
     return List.copyOf(paths.subList(first, paths.size()));
   }
@@ -40,19 +40,20 @@ public final class TmpfsDisks implements AfterEachCallback {
     if (!run("umount", "--lazy", path)) throw new IOException("cannot unmount " + path);
   }
 
-  public void putBack(String path) throws IOException {
-    if (!run("mount", "--bind", hidden(path), path)) throw new IOException("cannot mount " + path);
+  public void reinsert(String path) throws IOException {
+    if (!run("mount", "--bind", hiddenPath(path), path))
+      throw new IOException("cannot mount " + path);
   }
 
   /** The other mount point of the same file system. */
-  public static String hidden(String path) {
+  public static String hiddenPath(String path) {
     return path + " (hidden)";
   }
 
   @Override
   public void afterEach(ExtensionContext context) throws IOException {
     for (String path : paths)
-      for (String point : List.of(path, hidden(path))) {
+      for (String point : List.of(path, hiddenPath(path))) {
         run("umount", "--lazy", point);
         Files.delete(Path.of(point)); // fails if anything was written to the bare mount point
       }

@@ -2,11 +2,11 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wlog.PackReader.PaddingMode;
 import io.backstay.wlog.RedoScanner.Result;
 import io.backstay.wlog.RedoScanner.TornPack;
-import io.backstay.wlog.RingWriter.Written;
+import io.backstay.wlog.RingWriter.WrittenRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class RedoScannerTest {
-  private static final int SEEDS = Sample.isSoak() ? 600 : 150;
+  private static final int SEEDS = CaseSampler.isSoak() ? 600 : 150;
   private static final int SALT = 0x5eed;
 
   @Test
@@ -34,7 +34,7 @@ class RedoScannerTest {
         new RedoScanner.Sink() {
           @Override
           public void onRecord(PackHeader pack, LogRecord record, ByteBuffer blocks) {
-            WlogSamples.apply(record, blocks, image, WlogSamples.Discards.ZERO);
+            WlogSamples.apply(record, blocks, image, WlogSamples.DiscardMode.ZERO);
           }
 
           @Override
@@ -59,10 +59,10 @@ class RedoScannerTest {
       long from = log.lsid();
       log.records.clear();
       while (log.lsid() - from < log.layout.ringBlocks() / 2) log.pack(6);
-      Walk walk = walk(log, from);
-      assertThat(walk.records).as("seed %d", seed).isEqualTo(log.records);
-      assertThat(walk.end.lsid()).as("seed %d", seed).isEqualTo(log.lsid());
-      assertThat(walk.end.torn()).as("seed %d", seed).isEmpty();
+      ScanOutcome scanOutcome = walk(log, from);
+      assertThat(scanOutcome.records).as("seed %d", seed).isEqualTo(log.records);
+      assertThat(scanOutcome.end.lsid()).as("seed %d", seed).isEqualTo(log.lsid());
+      assertThat(scanOutcome.end.torn()).as("seed %d", seed).isEmpty();
     }
   }
 
@@ -81,31 +81,31 @@ class RedoScannerTest {
       while (log.lsid() - from < log.layout.ringBlocks() / 2) log.pack(6);
       tear(log, before, durableLsid, random);
 
-      Walk walk = walk(log, from);
+      ScanOutcome scanOutcome = walk(log, from);
 
-      int kept = walk.records.size();
+      int kept = scanOutcome.records.size();
       assertThat(kept).as("seed %d", seed).isBetween(durable, log.records.size());
-      assertThat(walk.records).as("seed %d", seed).isEqualTo(log.records.subList(0, kept));
-      assertThat(walk.end.lsid()).as("seed %d", seed).isBetween(durableLsid, log.lsid());
-      assertKeptHeaderEndsTheLog(seed, log, from, walk);
+      assertThat(scanOutcome.records).as("seed %d", seed).isEqualTo(log.records.subList(0, kept));
+      assertThat(scanOutcome.end.lsid()).as("seed %d", seed).isBetween(durableLsid, log.lsid());
+      assertKeptHeaderEndsTheLog(seed, log, from, scanOutcome);
     }
   }
 
   /** After the torn pack's header is replaced, the log is complete and gives the same result. */
-  private void assertKeptHeaderEndsTheLog(int seed, RingWriter log, long from, Walk walk)
-      throws IOException {
-    if (walk.end.torn().flatMap(TornPack::validPrefix).isEmpty()) return;
-    PackHeader kept = walk.end.torn().flatMap(TornPack::validPrefix).get();
-    assertThat(kept.nextLsid()).isEqualTo(walk.end.lsid());
+  private void assertKeptHeaderEndsTheLog(
+      int seed, RingWriter log, long from, ScanOutcome scanOutcome) throws IOException {
+    if (scanOutcome.end.torn().flatMap(TornPack::validPrefix).isEmpty()) return;
+    PackHeader kept = scanOutcome.end.torn().flatMap(TornPack::validPrefix).get();
+    assertThat(kept.nextLsid()).isEqualTo(scanOutcome.end.lsid());
     int at = (int) log.layout.physicalOffsetBytes(kept.lsid());
     kept.write(ByteBuffer.wrap(log.device).position(at), SALT);
     // The next block may or may not contain data; as in rule L5, it is overwritten with zeroes.
     int next = (int) log.layout.physicalOffsetBytes(kept.nextLsid());
     Arrays.fill(log.device, next, next + log.layout.blockBytes(), (byte) 0);
-    Walk again = walk(log, from);
-    assertThat(again.records).as("seed %d", seed).isEqualTo(walk.records);
+    ScanOutcome again = walk(log, from);
+    assertThat(again.records).as("seed %d", seed).isEqualTo(scanOutcome.records);
     assertThat(again.end.torn()).as("seed %d", seed).isEmpty();
-    assertThat(again.end.lsid()).as("seed %d", seed).isEqualTo(walk.end.lsid());
+    assertThat(again.end.lsid()).as("seed %d", seed).isEqualTo(scanOutcome.end.lsid());
   }
 
   @Test
@@ -117,10 +117,10 @@ class RedoScannerTest {
     while (pack.records().size() < 4) pack = log.pack(6);
     LogRecord third = pack.records().get(2);
     log.device[(int) log.layout.physicalOffsetBytes(pack.lsidOf(third)) + 100]++;
-    Walk walk = walk(log, 0);
-    assertThat(walk.end.torn()).contains(new TornPack(pack, 2));
-    assertThat(walk.end.lsid()).isEqualTo(pack.truncatedTo(2).nextLsid());
-    assertThat(walk.end.found())
+    ScanOutcome scanOutcome = walk(log, 0);
+    assertThat(scanOutcome.end.torn()).contains(new TornPack(pack, 2));
+    assertThat(scanOutcome.end.lsid()).isEqualTo(pack.truncatedTo(2).nextLsid());
+    assertThat(scanOutcome.end.found())
         .startsWith("record 2 of the pack at lsid " + pack.lsid())
         .contains("does not match checksum");
   }
@@ -169,10 +169,10 @@ class RedoScannerTest {
     }
   }
 
-  private record Walk(List<Written> records, Result end) {}
+  private record ScanOutcome(List<WrittenRecord> records, Result end) {}
 
-  private static Walk walk(RingWriter log, long from) throws IOException {
-    List<Written> records = new ArrayList<>();
+  private static ScanOutcome walk(RingWriter log, long from) throws IOException {
+    List<WrittenRecord> records = new ArrayList<>();
     PackReader reader = new PackReader(log.layout.blockBytes(), SALT, PaddingMode.FILLED);
     Result result =
         new RedoScanner(log.layout, reader, WlogSamples.ring(log.device))
@@ -182,8 +182,8 @@ class RedoScannerTest {
                   byte[] content = new byte[record.dataBytes()];
                   blocks.get(content);
                   records.add(
-                      new Written(pack.lsidOf(record), record, WlogSamples.sha256(content)));
+                      new WrittenRecord(pack.lsidOf(record), record, WlogSamples.sha256(content)));
                 });
-    return new Walk(records, result);
+    return new ScanOutcome(records, result);
   }
 }

@@ -8,12 +8,12 @@ import java.util.Random;
 /** Writes random packs to a ring in memory, lap after lap, and remembers them. */
 final class RingWriter {
   /** A record of the log with its data, in log order. */
-  record Written(long lsid, LogRecord record, String content) {}
+  record WrittenRecord(long lsid, LogRecord record, String content) {}
 
   final LogLayout layout;
   final int salt;
   final byte[] device;
-  final List<Written> records = new ArrayList<>();
+  final List<WrittenRecord> records = new ArrayList<>();
   private final Random random;
   private long lsid;
 
@@ -74,7 +74,7 @@ final class RingWriter {
       byte[] content = contents.get(i);
       int at = (int) layout.physicalOffsetBytes(header.lsidOf(record));
       System.arraycopy(content, 0, device, at, content.length);
-      records.add(new Written(header.lsidOf(record), record, WlogSamples.sha256(content)));
+      records.add(new WrittenRecord(header.lsidOf(record), record, WlogSamples.sha256(content)));
     }
     lsid = header.nextLsid();
   }

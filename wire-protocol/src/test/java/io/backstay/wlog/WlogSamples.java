@@ -41,19 +41,19 @@ final class WlogSamples {
   }
 
   /** What a discard does to an image. */
-  enum Discards {
+  enum DiscardMode {
     ZERO,
     IGNORED
   }
 
   /** Applies one record to an image; writes past its end are truncated. */
-  static void apply(LogRecord record, ByteBuffer blocks, byte[] image, Discards discards) {
+  static void apply(LogRecord record, ByteBuffer blocks, byte[] image, DiscardMode discards) {
     int from = (int) Math.min(record.offsetSectors() * 512, image.length);
     int length = (int) Math.min(record.sizeSectors() * 512, image.length - from);
     switch (record.kind()) {
       case NORMAL -> blocks.get(0, image, from, length);
       case DISCARD -> {
-        if (discards == Discards.ZERO) Arrays.fill(image, from, from + length, (byte) 0);
+        if (discards == DiscardMode.ZERO) Arrays.fill(image, from, from + length, (byte) 0);
       }
       case PADDING -> {}
     }

@@ -30,8 +30,8 @@ public record CopyConditions(
   }
 
   CopyCondition conditionOf(Kind kind) {
-    for (Map.Entry<VolumeCopy, CopyCondition> one : copies.entrySet())
-      if (one.getKey().kind() == kind) return one.getValue();
+    for (Map.Entry<VolumeCopy, CopyCondition> entry : copies.entrySet())
+      if (entry.getKey().kind() == kind) return entry.getValue();
     return CopyCondition.HEALTHY;
   }
 
@@ -62,18 +62,18 @@ public record CopyConditions(
 
   /** The first matching copy of the given kind, other than the copy passed as {@code than}. */
   Optional<VolumeCopy> findOther(VolumeCopy than, Kind kind, Predicate<CopyCondition> wanted) {
-    for (Map.Entry<VolumeCopy, CopyCondition> one : copies.entrySet()) {
-      VolumeCopy copy = one.getKey();
-      if (copy.kind() == kind && !copy.equals(than) && wanted.test(one.getValue()))
+    for (Map.Entry<VolumeCopy, CopyCondition> entry : copies.entrySet()) {
+      VolumeCopy copy = entry.getKey();
+      if (copy.kind() == kind && !copy.equals(than) && wanted.test(entry.getValue()))
         return Optional.of(copy);
     }
     return Optional.empty();
   }
 
   Optional<VolumeCopy> findUnreachable(Collection<Kind> kinds) {
-    for (Map.Entry<VolumeCopy, CopyCondition> one : copies.entrySet())
-      if (one.getValue() == CopyCondition.UNREACHABLE && kinds.contains(one.getKey().kind()))
-        return Optional.of(one.getKey());
+    for (Map.Entry<VolumeCopy, CopyCondition> entry : copies.entrySet())
+      if (entry.getValue() == CopyCondition.UNREACHABLE && kinds.contains(entry.getKey().kind()))
+        return Optional.of(entry.getKey());
     return Optional.empty();
   }
 

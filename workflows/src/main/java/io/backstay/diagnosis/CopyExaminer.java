@@ -70,7 +70,10 @@ public final class CopyExaminer {
     if (!evidence.isRetired()) {
       examination.examineSource();
       examination.examineLog();
-      examination.record.standbys().forEach(one -> examination.examineStandby(one.storage()));
+      examination
+          .record
+          .standbys()
+          .forEach(standby -> examination.examineStandby(standby.storage()));
       examination.proxies().forEach(examination::examineSpool);
     }
     examination.record.allArchives().forEach(examination::examineArchive);
@@ -177,13 +180,13 @@ public final class CopyExaminer {
   /** Uses the storage server's report: a host without an operator key cannot examine paths. */
   private Optional<String> reportedMissing() {
     return reportedProblem(ReportedProblem.Kind.DEVICE_GONE, ReportedProblem.Kind.OTHER_DEVICE)
-        .map(why -> "%s says: %s".formatted(record.storage(), why.found()));
+        .map(reason -> "%s says: %s".formatted(record.storage(), reason.found()));
   }
 
   /** Without the log, there is no way to tell which state of the volume the data represents. */
   private Optional<String> missingLog() {
     return reportedProblem(ReportedProblem.Kind.LOG_GONE)
-        .map(why -> "%s says: %s".formatted(record.storage(), why.found()));
+        .map(reason -> "%s says: %s".formatted(record.storage(), reason.found()));
   }
 
   /** Uses the same criterion as the storage server. */
@@ -297,7 +300,7 @@ public final class CopyExaminer {
 
   private void examineLag(String archive, Reply.VolumeInfo info) {
     Optional<Reply.DeliveryInfo> late = lateDelivery(archive);
-    if (deliveries(archive).anyMatch(one -> one.diffs() > 0)) catchingUp.add(archive);
+    if (deliveries(archive).anyMatch(delivery -> delivery.diffs() > 0)) catchingUp.add(archive);
     Optional<String> gap = info.chain().flatMap(Reply.ChainInfo::missing);
     Optional<Long> missed = missed(archive);
     if (!record.streamsTo(archive) || isBackedUpNow()) {
@@ -357,7 +360,7 @@ public final class CopyExaminer {
   /** Diffs that have been waiting at a proxy for longer than usual. */
   private Optional<Reply.DeliveryInfo> lateDelivery(String archive) {
     return deliveries(archive)
-        .filter(one -> one.oldest().filter(this::isLate).isPresent())
+        .filter(delivery -> delivery.oldest().filter(this::isLate).isPresent())
         .findFirst();
   }
 
@@ -368,7 +371,7 @@ public final class CopyExaminer {
             Plan.formatBytes(late.bytes()),
             archive,
             time(late.oldest().orElseThrow()),
-            late.error().map(why -> ": " + why).orElse(""));
+            late.error().map(reason -> ": " + reason).orElse(""));
   }
 
   private boolean isLate(Instant at) {

@@ -186,7 +186,8 @@ final class LogPipelineDiagnoser {
         info.shipping().flatMap(Reply.ShippingInfo::failingSince).filter(this::isLate).isPresent();
     boolean isOverHalf = info.usedBytes() > info.capacityBytes() / 2;
     if (!isStuck && !isOverHalf) return Optional.empty();
-    boolean isWaiting = record.log().filter(one -> one.onFull() == LogFullPolicy.BLOCK).isPresent();
+    boolean isWaiting =
+        record.log().filter(config -> config.onFull() == LogFullPolicy.BLOCK).isPresent();
     return info.secondsToFull()
         .filter(seconds -> seconds < FULL_SOON.toSeconds())
         .map(seconds ->
@@ -208,19 +209,24 @@ final class LogPipelineDiagnoser {
   }
 
   /** Whether the log is retained until it reaches the archives, not just the proxies. */
-  private boolean isKeptForArchives(Reply.LogInfo info) {
-    return record.shipping().filter(one -> one.releaseOn() == LogReleasePolicy.ARCHIVE).isPresent()
-        && info.shipping().filter(one -> one.unsentBytes() < one.unarchivedBytes() / 2).isPresent();
+  private boolean isRetainedForArchives(Reply.LogInfo info) {
+    return record
+            .shipping()
+            .filter(settings -> settings.releaseOn() == LogReleasePolicy.ARCHIVE)
+            .isPresent()
+        && info.shipping()
+            .filter(shipping -> shipping.unsentBytes() < shipping.unarchivedBytes() / 2)
+            .isPresent();
   }
 
   private String slow(Reply.LogInfo info) {
-    return isKeptForArchives(info)
+    return isRetainedForArchives(info)
         ? "it has not reached all archives yet"
         : "it is growing faster than it can be sent";
   }
 
   private Remedy relief(Reply.LogInfo info, boolean isWaiting) {
-    if (isKeptForArchives(info)) return settings(LogReleasePolicy.PROXY, null);
+    if (isRetainedForArchives(info)) return settings(LogReleasePolicy.PROXY, null);
     return isWaiting
         ? Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick(record.volume()))
         : settings(null, LogFullPolicy.BLOCK);
@@ -238,7 +244,8 @@ final class LogPipelineDiagnoser {
   private Optional<Problem> checkLogFilling(String proxy, Reply.SpoolInfo spool) {
     List<String> behind =
         spool.deliveries().stream()
-            .filter(one -> one.failingSince().or(one::oldest).filter(this::isLate).isPresent())
+            .filter(delivery ->
+                delivery.failingSince().or(delivery::oldest).filter(this::isLate).isPresent())
             .map(Reply.DeliveryInfo::archive)
             .toList();
     if (behind.isEmpty()) return Optional.empty();

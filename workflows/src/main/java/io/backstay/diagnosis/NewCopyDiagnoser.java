@@ -22,10 +22,10 @@ public final class NewCopyDiagnoser {
   public static Optional<Problem> diagnose(ReplicaRepairInfo info, Predicate<String> isUp) {
     Optional<ReplicaRepairInfo.DownServer> down =
         info.down().stream()
-            .filter(one -> one.role() == Role.ARCHIVE && !isUp.test(one.server()))
+            .filter(server -> server.role() == Role.ARCHIVE && !isUp.test(server.server()))
             .findFirst();
     List<ReplicaRepairInfo.WaitingVolumes> waiting =
-        info.waiting().stream().filter(one -> one.reason() != Reason.NO_POLICY).toList();
+        info.waiting().stream().filter(volumes -> volumes.reason() != Reason.NO_POLICY).toList();
     boolean isWorking = info.queued() + info.inFlight().size() > 0;
     if (down.isEmpty() || !isWorking && waiting.isEmpty() && info.completed() == 0)
       return Optional.empty();
@@ -41,7 +41,7 @@ public final class NewCopyDiagnoser {
                   info.secondsLeft()
                       .map(left -> ", about %s left".formatted(DurationFormatter.format(left)))
                       .orElse("")));
-    waiting.forEach(one -> evidence.add(describe(one)));
+    waiting.forEach(volumes -> evidence.add(describe(volumes)));
     if (info.completed() > 0)
       evidence.add(
           "%s a new copy on another archive"

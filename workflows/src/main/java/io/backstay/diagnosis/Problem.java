@@ -335,7 +335,7 @@ public record Problem(
         remedy.forRemoteHost(host),
         ruledOut,
         fallbacks.stream()
-            .map(one -> new Fallback(one.volume(), one.remedy().forRemoteHost(host)))
+            .map(fallback -> new Fallback(fallback.volume(), fallback.remedy().forRemoteHost(host)))
             .toList());
   }
 

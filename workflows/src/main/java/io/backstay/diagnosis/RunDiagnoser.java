@@ -35,9 +35,9 @@ public final class RunDiagnoser {
                         Remedy.manual(
                             "fix the cause; %s then resumes automatically".formatted(worker))))));
     workers.entrySet().stream()
-        .filter(one -> !one.getValue().stuck().isEmpty())
+        .filter(entry -> !entry.getValue().stuck().isEmpty())
         .findFirst()
-        .ifPresent(one -> problems.addAll(ofRuns(one.getKey(), one.getValue())));
+        .ifPresent(entry -> problems.addAll(ofRuns(entry.getKey(), entry.getValue())));
     return problems;
   }
 
@@ -89,8 +89,8 @@ public final class RunDiagnoser {
   private static boolean isFilledSoon(IdleSchedule idle, Collection<ScheduleRecord> schedules) {
     return idle.reason() == IdleSchedule.Reason.NO_COPY
         && schedules.stream()
-            .filter(one -> !one.paused() && one.run().equals(ReplicateWorkflow.TYPE))
-            .anyMatch(one -> idle.archive().equals(one.with().get("to")));
+            .filter(schedule -> !schedule.paused() && schedule.run().equals(ReplicateWorkflow.TYPE))
+            .anyMatch(schedule -> idle.archive().equals(schedule.with().get("to")));
   }
 
   /** Schedules that do nothing for some of their volumes. */

@@ -70,8 +70,10 @@ public final class VolumeDiagnosis {
     return evidence.replies().keySet().stream()
         .flatMap(server -> evidence.infoAt(server).flatMap(Reply.VolumeInfo::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
-        .anyMatch(one ->
-            one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
+        .anyMatch(delivery ->
+            delivery.archive().equals(archive)
+                && delivery.diffs() > 0
+                && delivery.failingSince().isEmpty());
   }
 
   /** Converts the repair method chosen for a copy to a remedy. */
@@ -85,7 +87,8 @@ public final class VolumeDiagnosis {
    */
   public List<Problem> problems(OverdueChecker overdueChecker, PlacementPolicy placement) {
     List<Problem> problems = new ArrayList<>(copyProblems());
-    for (Problem one : reportedProblems()) if (!isTreatedBy(problems, one)) problems.add(one);
+    for (Problem problem : reportedProblems())
+      if (!isTreatedBy(problems, problem)) problems.add(problem);
     LogPipelineDiagnoser path = new LogPipelineDiagnoser(evidence);
     if (problems.isEmpty()) problems.addAll(path.checkDelays());
     if (problems.isEmpty())
@@ -260,11 +263,11 @@ public final class VolumeDiagnosis {
    */
   public Optional<Problem.Fallback> fallbackIfLost(Set<String> gone, String server) {
     CopyConditions left = result.conditions().withHealthyRecord();
-    for (String one : gone) left = left.withServerLost(one);
-    for (Map.Entry<VolumeCopy, CopyCondition> one : left.copies().entrySet()) {
-      VolumeCopy copy = one.getKey();
+    for (String serverName : gone) left = left.withServerLost(serverName);
+    for (Map.Entry<VolumeCopy, CopyCondition> entry : left.copies().entrySet()) {
+      VolumeCopy copy = entry.getKey();
       if (!copy.server().equals(server) || copy.kind() == VolumeCopy.Kind.RECORD) continue;
-      if (one.getValue() == CopyCondition.LOST)
+      if (entry.getValue() == CopyCondition.LOST)
         return Optional.of(
             new Problem.Fallback(
                 record.volume(), remedies.build(copy, RemedySelector.choose(left, copy))));
@@ -395,7 +398,7 @@ public final class VolumeDiagnosis {
   private Remedy refillRemedy(String archive) {
     String volume = record.volume();
     return record.allArchivesExcept(archive).stream()
-        .filter(it -> newest(it) > newest(archive))
+        .filter(candidate -> newest(candidate) > newest(archive))
         .findFirst()
         .map(from ->
             Remedy.lossless(

@@ -56,14 +56,16 @@ final class DrainPlanner {
     List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
     DrainTargetSelector.choose(view, input.server(), to, reachable, stale)
         .forEach((volume, target) -> {
-          var each =
+          var childInput =
               new DrainVolumeWorkflow.Input(
                   volume, input.server(), target.orElse(null), input.acceptGap());
           Map<String, Object> fields = new TreeMap<>(Map.of("volume", volume));
           fields.put("server", input.server());
-          target.ifPresent(one -> fields.put("to", one));
+          target.ifPresent(candidate -> fields.put("to", candidate));
           fields.put("acceptGap", input.acceptGap());
-          runs.add(new ForEachPlan.ChildSpec(volume, each.workflowId(), each.summary(), fields));
+          runs.add(
+              new ForEachPlan.ChildSpec(
+                  volume, childInput.workflowId(), childInput.summary(), fields));
         });
     return new ForEachPlan(head, input.volume(), DrainVolumeWorkflow.TYPE, runs, null);
   }
@@ -71,9 +73,9 @@ final class DrainPlanner {
   /** Volumes for which the storage server's record is older than the catalog's. */
   private static List<String> stale(CatalogView view, Reply.Volumes volumes) {
     return volumes.volumes().stream()
-        .filter(one -> {
-          VolumeRecord record = view.volumes().get(one.volume());
-          return record != null && one.recordVersion() < record.version();
+        .filter(volume -> {
+          VolumeRecord record = view.volumes().get(volume.volume());
+          return record != null && volume.recordVersion() < record.version();
         })
         .map(Reply.VolumeInfo::volume)
         .toList();

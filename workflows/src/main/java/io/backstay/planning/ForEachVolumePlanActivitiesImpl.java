@@ -99,13 +99,14 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
         Map<String, Object> fields = input.childInput(volume);
         // A volume with no point to compare with, such as a new one, needs a full backup.
         String other = unsaved.contains(volume) ? FullBackupWorkflow.TYPE : null;
-        RunInput<?> each = read(other == null ? type : RunType.byName(other).orElseThrow(), fields);
+        RunInput<?> runInput =
+            read(other == null ? type : RunType.byName(other).orElseThrow(), fields);
         String vm = BACKUPS.contains(input.run()) ? record.source().vmId().orElse(null) : null;
         runs.add(
             new ForEachPlan.ChildSpec(
                 volume,
-                each.workflowId(),
-                each.summary(),
+                runInput.workflowId(),
+                runInput.summary(),
                 null,
                 other,
                 vm,
@@ -138,8 +139,8 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     boolean concernsVms =
         input.volumes().contains(Names.VM)
             || view.volumes().values().stream()
-                .anyMatch(
-                    one -> VmDisk.parse(one.device()).isPresent() && isSelected.test(one.volume()));
+                .anyMatch(record ->
+                    VmDisk.parse(record.device()).isPresent() && isSelected.test(record.volume()));
     if (!concernsVms || !READING_VMS.contains(input.run()))
       return new VmVolumeReconciler(view, Map.of());
     List<String> storages = view.servers(Role.STORAGE).stream().map(ServerRecord::name).toList();
@@ -169,9 +170,11 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
       return context.bucketPlanner().volumesForRetention(input, context.env().now());
     if (SharedRetentionLookup.isForSecondaryCopies(input.run(), input.with()))
       return view.volumes().values().stream()
-          .filter(one -> Names.selectorPattern(input.volumes()).matcher(one.volume()).matches())
-          .filter(one ->
-              one.allArchivesExcept(one.primary())
+          .filter(
+              record -> Names.selectorPattern(input.volumes()).matcher(record.volume()).matches())
+          .filter(record ->
+              record
+                  .allArchivesExcept(record.primary())
                   .contains(String.valueOf(input.with().get("archive"))))
           .map(VolumeRecord::volume)
           .sorted()
@@ -183,8 +186,8 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     Pattern wanted = Names.selectorPattern(input.volumes());
     List<VolumeRecord> records =
         view.volumes().values().stream()
-            .filter(one ->
-                one.allArchives().contains(archive) && wanted.matcher(one.volume()).matches())
+            .filter(record ->
+                record.allArchives().contains(archive) && wanted.matcher(record.volume()).matches())
             .toList();
     if (records.isEmpty()) return List.of(); // For example, the archive was drained and removed.
     Reply.Volumes there = calls.call(archive, new Command.ListVolumes(), Reply.Volumes.class);

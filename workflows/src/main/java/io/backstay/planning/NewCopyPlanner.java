@@ -40,7 +40,7 @@ public record NewCopyPlanner(ActivityRpcClient calls) {
   public Map<String, Reply.ServerInfo> reachableServers(CatalogView view) {
     List<String> servers =
         view.servers().stream()
-            .filter(one -> one.role().storesVolumes())
+            .filter(server -> server.role().storesVolumes())
             .map(ServerRecord::name)
             .toList();
     Map<String, Reply.ServerInfo> up =
@@ -68,7 +68,7 @@ public record NewCopyPlanner(ActivityRpcClient calls) {
         .callAllReachable(archives, which, Reply.Volumes.class)
         .forEach((archive, reply) -> {
           copies.put(archive, new HashMap<>());
-          reply.volumes().forEach(one -> copies.get(archive).put(one.volume(), one));
+          reply.volumes().forEach(volume -> copies.get(archive).put(volume.volume(), volume));
           if (!hasPool(up.get(archive), PoolInfo.State.RESTORE_ONLY))
             up.get(archive).disk().ifPresent(disk -> disks.put(archive, disk));
         });
@@ -81,7 +81,7 @@ public record NewCopyPlanner(ActivityRpcClient calls) {
       CatalogView view, Set<String> up, Command.ListVolumes which) {
     List<VolumeRecord> records =
         view.volumes().values().stream()
-            .filter(one -> which.includes(one.volume()) && !one.substitutes().isEmpty())
+            .filter(record -> which.includes(record.volume()) && !record.substitutes().isEmpty())
             .toList();
     List<String> storages =
         records.stream().map(VolumeRecord::storage).filter(up::contains).distinct().toList();

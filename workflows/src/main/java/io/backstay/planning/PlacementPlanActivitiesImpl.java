@@ -65,7 +65,7 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
     if (record.kind() == VolumeKind.PLAIN && !input.acceptGap())
       queries
           .volumeInfoIfReachable(input.volume(), record.allArchivesExcept(input.to()))
-          .forEach((server, reply) -> reply.ifPresent(one -> info.put(server, one)));
+          .forEach((server, reply) -> reply.ifPresent(volume -> info.put(server, volume)));
     ChangePrimaryPlan plan =
         decide(() ->
             ChangePrimaryPlan.choose(context.head(), record, input.to(), info, input.acceptGap()));

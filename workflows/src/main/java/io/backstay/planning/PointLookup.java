@@ -74,7 +74,7 @@ record PointLookup(ActivityRpcClient calls) {
           archive,
           find(archive, volume, query),
           source.newer(),
-          source.unreachable().filter(it -> !it.equals(archive)));
+          source.unreachable().filter(candidate -> !candidate.equals(archive)));
     }
     if (isNamed) return new Result(first, find(first, volume, query));
     // A gid identifies the same point at every archive.

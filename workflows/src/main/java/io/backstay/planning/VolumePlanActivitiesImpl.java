@@ -80,7 +80,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     servers.addAll(record.storages());
     ResizePlan.CurrentState currentState =
         new ResizePlan.CurrentState(
-            givenDevice(record), queries.volumeInfo(record.volume(), servers));
+            userSuppliedDevice(record), queries.volumeInfo(record.volume(), servers));
     return decide(() -> ResizePlan.choose(context.head(), record, input.sizeBytes(), currentState));
   }
 
@@ -123,7 +123,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
         SetVolumePlan.newPrimary(view, record, storage, info));
   }
 
-  private Optional<DeviceInfo> givenDevice(VolumeRecord record) {
+  private Optional<DeviceInfo> userSuppliedDevice(VolumeRecord record) {
     if (record.kind() == VolumeKind.LOGGED) {
       Reply.DefaultPaths own =
           calls.call(

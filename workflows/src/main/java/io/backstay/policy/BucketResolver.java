@@ -76,7 +76,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
     Function<String, Instant> uploaded =
         archive ->
             info(archive, bucket)
-                .flatMap(one -> one.findCopy(record.volume()))
+                .flatMap(info -> info.findCopy(record.volume()))
                 .flatMap(BucketInfo.BucketCopy::uploaded)
                 .orElse(Instant.MIN);
     return Stream.concat(

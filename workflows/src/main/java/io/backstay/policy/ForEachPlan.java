@@ -114,7 +114,7 @@ public record ForEachPlan(
         .attempted("%s for %s".formatted(run, volume))
         .found(
             failed.entrySet().stream()
-                .map(one -> "%s: %s".formatted(one.getKey(), one.getValue()))
+                .map(entry -> "%s: %s".formatted(entry.getKey(), entry.getValue()))
                 .collect(Collectors.joining("; ")))
         .next(
             "backstay run list --volume %s"

@@ -63,7 +63,7 @@ public record IdleSchedule(
     // A bucket can hold any volume, so only the checks that need no archive apply to it.
     String archive = copyName(schedule).filter(isBucket.negate()).orElse("");
     if (!archive.isEmpty()
-        && view.servers(Role.ARCHIVE).stream().noneMatch(one -> one.name().equals(archive)))
+        && view.servers(Role.ARCHIVE).stream().noneMatch(server -> server.name().equals(archive)))
       return List.of(new IdleSchedule(schedule, Reason.UNKNOWN_ARCHIVE, List.of(), archive));
     List<VolumeRecord> matching =
         view.volumes().values().stream()

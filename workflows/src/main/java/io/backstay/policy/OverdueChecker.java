@@ -99,17 +99,18 @@ public record OverdueChecker(
 
   /** Whether the archives must be queried for their verification results. */
   public static boolean needsVerifications(Collection<ScheduleRecord> schedules) {
-    return schedules.stream().anyMatch(one -> !one.paused() && VERIFYING.contains(one.run()));
+    return schedules.stream()
+        .anyMatch(schedule -> !schedule.paused() && VERIFYING.contains(schedule.run()));
   }
 
   /** Time of the last verification of each copy, from the ledgers of the archives. */
   public static Map<CopyKey, Instant> verified(Collection<OperationReport> reports) {
     Map<CopyKey, Instant> verified = new HashMap<>();
-    for (OperationReport one : reports)
-      if (one.isSuccessfulVerification())
+    for (OperationReport report : reports)
+      if (report.isSuccessfulVerification())
         verified.merge(
-            new CopyKey(one.server(), one.volume()),
-            one.lastProgress(),
+            new CopyKey(report.server(), report.volume()),
+            report.lastProgress(),
             (known, other) -> known.isAfter(other) ? known : other);
     return verified;
   }
@@ -124,8 +125,9 @@ public record OverdueChecker(
   /** The schedules, including paused ones, that add points to the volume at this archive. */
   public List<ScheduleRecord> schedulesFeeding(VolumeRecord record, String archive) {
     return schedules.stream()
-        .filter(one -> !VERIFYING.contains(one.run()) && !UNTRACKED.contains(one.run()))
-        .filter(one -> isOf(one, record) && archive(one, record).equals(archive))
+        .filter(
+            schedule -> !VERIFYING.contains(schedule.run()) && !UNTRACKED.contains(schedule.run()))
+        .filter(schedule -> isOf(schedule, record) && archive(schedule, record).equals(archive))
         .toList();
   }
 
@@ -192,7 +194,7 @@ public record OverdueChecker(
       return Optional.empty();
     Optional<Instant> last =
         reported.stream()
-            .flatMap(one -> one.findCopy(record.volume()).stream())
+            .flatMap(info -> info.findCopy(record.volume()).stream())
             .flatMap(copy ->
                 (VERIFYING.contains(schedule.run()) ? copy.verified() : copy.uploaded()).stream())
             .max(Comparator.naturalOrder());

@@ -104,7 +104,7 @@ public final class PlacementPolicy {
     }
     if (!areApart(chosen, apart)) throw colocatedError(copies, chosen, apart.orElseThrow());
     if (named.isEmpty())
-      chosen.sort(Comparator.comparing(one -> isApart(one, storage, DATACENTER)));
+      chosen.sort(Comparator.comparing(server -> isApart(server, storage, DATACENTER)));
     return List.copyOf(chosen);
   }
 
@@ -120,17 +120,17 @@ public final class PlacementPolicy {
       List<String> candidates,
       Map<String, Integer> planned) {
     List<ServerRecord> near = new ArrayList<>(known(staying));
-    storages.stream().filter(one -> one.name().equals(record.storage())).forEach(near::add);
+    storages.stream().filter(server -> server.name().equals(record.storage())).forEach(near::add);
     Map<String, Integer> used = volumeCounts(record.volume());
     planned.forEach((archive, count) -> used.merge(archive, count, Integer::sum));
     return known(candidates).stream().min(bestFirst(near, used)).map(ServerRecord::name);
   }
 
   private Comparator<ServerRecord> bestFirst(List<ServerRecord> near, Map<String, Integer> used) {
-    return Comparator.comparing((ServerRecord one) -> unreachable.contains(one.name()))
-        .thenComparing(one -> isColocated(one, near, ServerRecord.HOST_LABEL))
-        .thenComparing(one -> isColocated(one, near, RACK))
-        .thenComparing(one -> used.getOrDefault(one.name(), 0));
+    return Comparator.comparing((ServerRecord server) -> unreachable.contains(server.name()))
+        .thenComparing(server -> isColocated(server, near, ServerRecord.HOST_LABEL))
+        .thenComparing(server -> isColocated(server, near, RACK))
+        .thenComparing(server -> used.getOrDefault(server.name(), 0));
   }
 
   private List<ServerRecord> existing(String volume) {
@@ -160,28 +160,28 @@ public final class PlacementPolicy {
   }
 
   private static boolean areApart(List<ServerRecord> copies, Optional<String> apart) {
-    for (ServerRecord one : copies)
-      if (!mayJoin(one, copies.stream().filter(other -> !other.equals(one)).toList(), apart))
+    for (ServerRecord server : copies)
+      if (!mayJoin(server, copies.stream().filter(other -> !other.equals(server)).toList(), apart))
         return false;
     return true;
   }
 
-  private static boolean isApart(ServerRecord one, ServerRecord other, String label) {
-    if (!areKnown(one, other, label)) return false;
-    return !one.labelValue(label).equals(other.labelValue(label))
+  private static boolean isApart(ServerRecord server, ServerRecord other, String label) {
+    if (!areKnown(server, other, label)) return false;
+    return !server.labelValue(label).equals(other.labelValue(label))
         || !label.equals(ServerRecord.HOST_LABEL)
-            && areKnown(one, other, DATACENTER)
-            && !one.labelValue(DATACENTER).equals(other.labelValue(DATACENTER));
+            && areKnown(server, other, DATACENTER)
+            && !server.labelValue(DATACENTER).equals(other.labelValue(DATACENTER));
   }
 
-  private static boolean areKnown(ServerRecord one, ServerRecord other, String label) {
-    return one.labelValue(label).isPresent() && other.labelValue(label).isPresent();
+  private static boolean areKnown(ServerRecord server, ServerRecord other, String label) {
+    return server.labelValue(label).isPresent() && other.labelValue(label).isPresent();
   }
 
   /** Whether {@code one} is known to share a location with any of the other servers. */
-  private static boolean isColocated(ServerRecord one, List<ServerRecord> others, String label) {
+  private static boolean isColocated(ServerRecord server, List<ServerRecord> others, String label) {
     return others.stream()
-        .anyMatch(other -> areKnown(one, other, label) && !isApart(one, other, label));
+        .anyMatch(other -> areKnown(server, other, label) && !isApart(server, other, label));
   }
 
   /**
@@ -215,9 +215,9 @@ public final class PlacementPolicy {
           archives.stream()
               .filter(archive -> isApart(archive, first, label))
               .min(
-                  Comparator.comparing(
-                          (ServerRecord one) -> isColocated(one, copies, ServerRecord.HOST_LABEL))
-                      .thenComparing(one -> used.getOrDefault(one.name(), 0)));
+                  Comparator.comparing((ServerRecord server) ->
+                          isColocated(server, copies, ServerRecord.HOST_LABEL))
+                      .thenComparing(server -> used.getOrDefault(server.name(), 0)));
       if (better.isPresent())
         return Optional.of(
             findColocation(
@@ -232,12 +232,13 @@ public final class PlacementPolicy {
   private Optional<ColocationWarning> findSourceColocation(VolumeRecord record, ServerRecord copy) {
     boolean isBeside =
         storages.stream()
-            .anyMatch(one -> one.name().equals(record.storage()) && one.host().equals(copy.host()));
+            .anyMatch(server ->
+                server.name().equals(record.storage()) && server.host().equals(copy.host()));
     if (!isBeside) return Optional.empty();
     Map<String, Integer> used = volumeCounts(record.volume());
     return archives.stream()
         .filter(archive -> !archive.host().equals(copy.host()))
-        .min(Comparator.comparing(one -> used.getOrDefault(one.name(), 0)))
+        .min(Comparator.comparing(server -> used.getOrDefault(server.name(), 0)))
         .map(better ->
             findColocation(
                 record,
@@ -319,7 +320,8 @@ public final class PlacementPolicy {
     if (places.size() == 1 && nowhere.isEmpty())
       return "all %s: %s".formatted(in(label, among.getFirst()), names(among));
     List<String> known = new ArrayList<>();
-    places.forEach((place, there) -> known.add("%s %s: %s".formatted(label, place, names(there))));
+    places.forEach(
+        (place, colocated) -> known.add("%s %s: %s".formatted(label, place, names(colocated))));
     if (!nowhere.isEmpty())
       known.add("without the label '%s': %s".formatted(label, names(nowhere)));
     return String.join("; ", known);

@@ -77,7 +77,8 @@ public final class PointFinder {
         };
     List<Point> points = new ArrayList<>(archive.fetch(likely));
     // Also fetch the points that a refusal would list.
-    if (query instanceof Query.ByGid(long gid) && points.stream().noneMatch(it -> it.gid() == gid))
+    if (query instanceof Query.ByGid(long gid)
+        && points.stream().noneMatch(point -> point.gid() == gid))
       points.addAll(archive.fetch(new ListPoints(volume, gid, 0)));
     if (query instanceof Query.ByLabel && points.isEmpty()) {
       points.addAll(

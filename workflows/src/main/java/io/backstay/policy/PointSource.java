@@ -31,8 +31,9 @@ public record PointSource(
     long here = newest(points.getOrDefault(first, List.of())).map(Point::gid).orElse(-1L);
     Optional<NewerPoint> newer =
         points.entrySet().stream()
-            .flatMap(each -> newest(each.getValue()).map(it -> newer(each.getKey(), it)).stream())
-            .filter(it -> it.gid() > here)
+            .flatMap(entry ->
+                newest(entry.getValue()).map(point -> newer(entry.getKey(), point)).stream())
+            .filter(point -> point.gid() > here)
             .max(Comparator.comparingLong(NewerPoint::gid).thenComparing(NewerPoint::archive));
     boolean isUnreachable = !points.containsKey(first);
     if (isNamed || newer.isEmpty())

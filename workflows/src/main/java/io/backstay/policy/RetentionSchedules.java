@@ -38,7 +38,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
   private static final String ARCHIVE = "archive";
 
   public RetentionSchedules {
-    schedules = schedules.stream().filter(one -> one.run().equals(RUN)).toList();
+    schedules = schedules.stream().filter(schedule -> schedule.run().equals(RUN)).toList();
   }
 
   public static boolean isAutomatic(String run, Map<String, Object> with) {
@@ -115,16 +115,17 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
 
   private Optional<ScheduleRecord> automatic(String archive) {
     return schedules.stream()
-        .filter(one -> isAutomatic(one) && archive.equals(one.with().get(ARCHIVE)))
+        .filter(schedule -> isAutomatic(schedule) && archive.equals(schedule.with().get(ARCHIVE)))
         .findFirst();
   }
 
   /** A schedule that an operator added for this copy, preferably one that is not paused. */
   private Optional<ScheduleRecord> operatorSchedule(VolumeRecord record, String archive) {
     return schedules.stream()
-        .filter(one -> !isAutomatic(one))
-        .filter(one -> archive.equals(one.with().getOrDefault(ARCHIVE, record.primary())))
-        .filter(one -> Names.selectorPattern(one.volumes()).matcher(record.volume()).matches())
+        .filter(schedule -> !isAutomatic(schedule))
+        .filter(schedule -> archive.equals(schedule.with().getOrDefault(ARCHIVE, record.primary())))
+        .filter(schedule ->
+            Names.selectorPattern(schedule.volumes()).matcher(record.volume()).matches())
         .min(Comparator.comparing(ScheduleRecord::paused));
   }
 }

@@ -34,7 +34,7 @@ public record CatalogScheduleStore(ServerRpc servers) {
   public ScheduleRecord get(String name)
       throws BackstayException, IOException, InterruptedException {
     return all().stream()
-        .filter(one -> one.name().equals(name))
+        .filter(schedule -> schedule.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
             new BackstayException(

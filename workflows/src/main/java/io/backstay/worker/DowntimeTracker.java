@@ -54,7 +54,7 @@ final class DowntimeTracker {
 
   List<ReplicaRepairInfo.DownServer> downServers() {
     return downtimes().entrySet().stream()
-        .filter(one -> one.getValue().compareTo(NewCopyPolicy.DOWN_AFTER) >= 0)
+        .filter(entry -> entry.getValue().compareTo(NewCopyPolicy.DOWN_AFTER) >= 0)
         .map(Map.Entry::getKey)
         .map(server ->
             new ReplicaRepairInfo.DownServer(

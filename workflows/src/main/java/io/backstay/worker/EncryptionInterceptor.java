@@ -158,7 +158,7 @@ record EncryptionInterceptor(PayloadKey key) implements ClientInterceptor {
             changed.setField(
                 field.getKey(),
                 field.getValue() instanceof List<?> list
-                    ? list.stream().map(one -> each((Message) one, change)).toList()
+                    ? list.stream().map(element -> each((Message) element, change)).toList()
                     : each((Message) field.getValue(), change));
         yield change.apply(changed.build());
       }

@@ -53,13 +53,13 @@ final class LateVolumeGauge {
     Instant now = env.now();
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (VolumeRecord record : catalog.volumes().values())
-      for (OverdueChecker.OverdueItem one :
+      for (OverdueChecker.OverdueItem item :
           overdueChecker.findOverdue(
               record, OverdueChecker.InfoSource.from(reported, record.volume()), now))
         rows.add(
             MultiGauge.Row.of(
-                Tags.of("volume", record.volume(), "schedule", one.schedule()),
-                Duration.between(one.due(), now).toSeconds()));
+                Tags.of("volume", record.volume(), "schedule", item.schedule()),
+                Duration.between(item.due(), now).toSeconds()));
     late.register(rows, true);
   }
 

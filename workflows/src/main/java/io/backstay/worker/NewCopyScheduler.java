@@ -111,7 +111,7 @@ final class NewCopyScheduler {
     downtime.recordReachable(view, up.keySet());
     List<ActiveCopy> inFlight = inFlight();
     if (inFlight.isEmpty()
-        && view.servers(Role.ARCHIVE).stream().allMatch(one -> up.containsKey(one.name()))) {
+        && view.servers(Role.ARCHIVE).stream().allMatch(server -> up.containsKey(server.name()))) {
       backoff.reset();
       first = new Sample(0, 0);
       return ReplicaRepairInfo.idle(downtime.downServers());
@@ -220,10 +220,13 @@ final class NewCopyScheduler {
       }
     List<ReplicaRepairInfo.WaitingVolumes> waiting = new ArrayList<>();
     groups.forEach((reason, byText) ->
-        byText.forEach((why, volumes) ->
+        byText.forEach((explanation, volumes) ->
             waiting.add(
                 new ReplicaRepairInfo.WaitingVolumes(
-                    reason, why, volumes.size(), volumes.stream().limit(REPORTED_MAX).toList()))));
+                    reason,
+                    explanation,
+                    volumes.size(),
+                    volumes.stream().limit(REPORTED_MAX).toList()))));
     return waiting;
   }
 }

@@ -152,7 +152,7 @@ final class OpenRunReconciler {
   private void reconcile(OpenRun run) throws BackstayException, IOException, InterruptedException {
     Optional<ExecutionInfo> latest = ExecutionInfo.find(temporal, namespace, run.workflowId(), "");
     Optional<ExecutionInfo> same =
-        latest.filter(one -> one.originalRunId().equals(run.originalRunId()));
+        latest.filter(execution -> execution.originalRunId().equals(run.originalRunId()));
     if (same.filter(ExecutionInfo::isOpen).isPresent()) propagateCancellation(run, same.get());
     else if (same.isPresent()) finish(run, same.get());
     else if (latest.filter(other -> isSuccessor(other, run)).isPresent()) forget(run);
@@ -222,10 +222,12 @@ final class OpenRunReconciler {
                 new Command.ListOperations(Command.ListOperations.Filter.RUNNING),
                 Reply.Operations.class);
     for (Reply.Operations operations : running.values())
-      for (OperationReport one : operations.reports()) {
-        if (!Command.StartOperation.runIdOf(one.operation()).equals(run.originalRunId())) continue;
-        servers.call(one.server(), new Command.CancelOperation(one.operation(), one.volume()));
-        servers.call(one.server(), new Command.ReleaseHold(one.operation(), one.volume()));
+      for (OperationReport report : operations.reports()) {
+        if (!Command.StartOperation.runIdOf(report.operation()).equals(run.originalRunId()))
+          continue;
+        servers.call(
+            report.server(), new Command.CancelOperation(report.operation(), report.volume()));
+        servers.call(report.server(), new Command.ReleaseHold(report.operation(), report.volume()));
       }
     servers.send(ServerRpc.CATALOG, new Command.EndRun(run.originalRunId()));
     releaseAll(run, view);

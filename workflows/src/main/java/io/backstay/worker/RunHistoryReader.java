@@ -130,10 +130,9 @@ final class RunHistoryReader {
     Throwable cause = thrown;
     for (int i = 0; cause != null && i < CAUSES_MAX; i++, cause = cause.getCause()) {
       if (cause instanceof ApplicationFailure application) {
-        Optional<ErrorInfo> refusal = ApplicationFailures.error(application);
-        if (refusal.isPresent()) {
-          found =
-              new RunOutcome.Failed(run, refusal.get(), ApplicationFailures.holder(application));
+        Optional<ErrorInfo> error = ApplicationFailures.error(application);
+        if (error.isPresent()) {
+          found = new RunOutcome.Failed(run, error.get(), ApplicationFailures.holder(application));
         }
       }
     }

@@ -33,7 +33,7 @@ final class ScheduleTimes {
   private static final int YEARS = 12;
 
   private static final Duration A_YEAR = Duration.ofDays(365);
-  private static final int SPREAD_PARTS = 10;
+  private static final int SPREAD_DIVISOR = 10;
   private static final int MINUTES = 60;
   private static final int DAY = 24 * MINUTES;
 
@@ -72,7 +72,7 @@ final class ScheduleTimes {
   }
 
   private static Duration spread(Recurrence recurrence) {
-    Duration part = recurrence.interval().dividedBy(SPREAD_PARTS);
+    Duration part = recurrence.interval().dividedBy(SPREAD_DIVISOR);
     return part.compareTo(SPREAD_MAX) < 0 ? part : SPREAD_MAX;
   }
 
@@ -108,7 +108,10 @@ final class ScheduleTimes {
     Instant to = Collections.max(List.of(now, lastDue(recurrence, now).plus(spread(recurrence))));
     boolean isOpen =
         recurrence instanceof Recurrence.Every(_, Optional<DailyWindow> window)
-            && window.filter(one -> one.contains(LocalTime.ofInstant(now, one.zone()))).isPresent();
+            && window
+                .filter(dailyWindow ->
+                    dailyWindow.contains(LocalTime.ofInstant(now, dailyWindow.zone())))
+                .isPresent();
     Instant from =
         Collections.max(
             List.of(

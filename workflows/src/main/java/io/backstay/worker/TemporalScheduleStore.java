@@ -178,9 +178,9 @@ public final class TemporalScheduleStore {
               .setNextPageToken(page)
               .build();
       ListSchedulesResponse response = call("list schedules", stub -> list(stub, wanted));
-      for (ScheduleListEntry one : response.getSchedulesList())
-        if (ScheduleConverter.isOwnedBy(namespace.group(), one.getMemo()))
-          names.add(one.getScheduleId());
+      for (ScheduleListEntry list : response.getSchedulesList())
+        if (ScheduleConverter.isOwnedBy(namespace.group(), list.getMemo()))
+          names.add(list.getScheduleId());
       page = response.getNextPageToken();
     } while (!page.isEmpty());
     return names;
@@ -223,7 +223,7 @@ public final class TemporalScheduleStore {
     return new ScheduleStatus(
         found.getSchedule().getState().getPaused(),
         found.getInfo().getFutureActionTimesList().stream().findFirst().map(RunLister::toInstant),
-        last.map(one -> RunLister.toInstant(one.getActualTime())),
+        last.map(result -> RunLister.toInstant(result.getActualTime())),
         last.map(ScheduleActionResult::getStartWorkflowResult)
             .filter(run -> !run.getWorkflowId().isEmpty())
             .map(TemporalScheduleStore::key),

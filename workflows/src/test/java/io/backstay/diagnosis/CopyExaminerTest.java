@@ -12,7 +12,7 @@ import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
 import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReplyLogInfoBuilder;
 import io.backstay.wire.ReportedProblem;
@@ -40,12 +40,12 @@ class CopyExaminerTest {
           .storage("s0")
           .archives(List.of("a0", "a1"))
           .primary("a0")
-          .log(Optional.of(Brief.logPlan("/own/log", 1 << 30, 1 << 26)))
+          .log(Optional.of(RecordFixtures.writeLogConfig("/own/log", 1 << 30, 1 << 26)))
           .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
           .source(new SourceIdentity("disk 7", ""))
           .build();
 
-  private final Map<String, Reply.Volumes> heard = new TreeMap<>();
+  private final Map<String, Reply.Volumes> replies = new TreeMap<>();
   private Optional<Reply.DeviceFound> source = Optional.empty();
   private CopyCondition catalog = CopyCondition.HEALTHY;
 
@@ -66,7 +66,7 @@ class CopyExaminerTest {
       Optional<ReportedProblem.Kind> error,
       Optional<Reply.LogInfo> log,
       Optional<Reply.ChainInfo> chain) {
-    heard.put(
+    replies.put(
         server,
         new Reply.Volumes(
             List.of(
@@ -82,17 +82,18 @@ class CopyExaminerTest {
                     log,
                     Optional.empty(),
                     Optional.of(
-                        Brief.archiveInfo(newest, chain, Optional.empty(), Optional.empty()))))));
+                        RecordFixtures.archiveInfo(
+                            newest, chain, Optional.empty(), Optional.empty()))))));
   }
 
-  private static Reply.LogInfo log(boolean protectedNow, Optional<Instant> givenUp) {
-    return log(protectedNow, givenUp, Optional.empty());
+  private static Reply.LogInfo log(boolean protectedNow, Optional<Instant> discarded) {
+    return log(protectedNow, discarded, Optional.empty());
   }
 
   private static Reply.LogInfo log(
-      boolean protectedNow, Optional<Instant> givenUp, Optional<Reply.ShippingInfo> shipping) {
-    Cut cut = Brief.cut(1, 8, 7, ago(6), Optional.empty(), false, Optional.empty());
-    return Brief.logInfo(
+      boolean protectedNow, Optional<Instant> discarded, Optional<Reply.ShippingInfo> shipping) {
+    Cut cut = RecordFixtures.cut(1, 8, 7, ago(6), Optional.empty(), false, Optional.empty());
+    return RecordFixtures.logInfo(
         "nbd://",
         10,
         1000,
@@ -102,7 +103,7 @@ class CopyExaminerTest {
         Optional.empty(),
         1,
         protectedNow,
-        givenUp,
+        discarded,
         1,
         Optional.of(cut),
         shipping);
@@ -146,7 +147,8 @@ class CopyExaminerTest {
 
   /** A proxy took the log up to gid 8, and the storage deleted it. */
   private static Reply.ShippingInfo sent(long secondsAgo) {
-    Cut cut = Brief.cut(1, 9, 8, ago(secondsAgo), Optional.empty(), false, Optional.empty());
+    Cut cut =
+        RecordFixtures.cut(1, 9, 8, ago(secondsAgo), Optional.empty(), false, Optional.empty());
     return new Reply.ShippingInfo(
         Optional.of("p0"),
         0,
@@ -183,7 +185,7 @@ class CopyExaminerTest {
   }
 
   private void nothingAt(String server) {
-    heard.put(server, new Reply.Volumes(List.of()));
+    replies.put(server, new Reply.Volumes(List.of()));
   }
 
   private void device(DeviceInfo.Kind kind, String identity) {
@@ -200,7 +202,7 @@ class CopyExaminerTest {
         "c0",
         catalog,
         RECORD,
-        heard,
+        replies,
         Map.of("a0", ago(500)),
         source,
         Optional.of(new Reply.DefaultPaths("/own/data", "/own/log")),
@@ -273,7 +275,7 @@ class CopyExaminerTest {
   @Test
   void dataThatOnlyALostProxyHadIsReportedBeforeTheProxyIsReplaced() {
     storage(log(true, Optional.empty(), Optional.of(sent(5))), Optional.empty());
-    heard.remove("p0");
+    replies.remove("p0");
     assertThat(lostWithTheProxy()).startsWith("points in time that have not reached any archive");
     archive("a1", 4, Optional.empty(), 8);
     assertThat(lostWithTheProxy()).isEmpty();
@@ -286,7 +288,7 @@ class CopyExaminerTest {
   /** Rule P2: it is unknown which data the server has, so none is given up. */
   @Test
   void anUnreachableServerDoesNotCountAsLost() {
-    heard.remove("a0");
+    replies.remove("a0");
     assertThat(found()).isEqualTo(Map.of("ARCHIVE a0 UNREACHABLE", "backstay up --replace a0"));
     assertThat(CopyExaminer.examine(evidence()).reasons().get(new VolumeCopy(Kind.ARCHIVE, "a0")))
         .isEqualTo("a0 does not answer since 2026-11-21T02:51:40Z");
@@ -303,7 +305,7 @@ class CopyExaminerTest {
   @Test
   void anUnreachableArchiveIsAwaitedIfNeitherArchiveHasData() {
     nothingAt("a0");
-    heard.remove("a1");
+    replies.remove("a1");
     assertThat(found()).containsEntry("ARCHIVE a0 LOST", "backstay up --replace a1");
     nothingAt("a1");
     assertThat(found().get("ARCHIVE a0 LOST"))
@@ -329,7 +331,7 @@ class CopyExaminerTest {
   void aGapWaitsForAnUnreachableProxy() {
     for (String archive : List.of("a0", "a1"))
       archive(archive, 500, Optional.of("no diff from gid 7 to gid 8"));
-    heard.remove("p0");
+    replies.remove("p0");
     assertThat(found()).containsEntry("ARCHIVE a0 DAMAGED", "backstay up --replace p0");
   }
 
@@ -425,8 +427,8 @@ class CopyExaminerTest {
   /** The catalog can be restored from a copy, but the only backup cannot. */
   @Test
   void dataLostWithAnArchiveIsReportedEvenWhileTheCatalogIsUnreachable() {
-    heard.remove("a0");
-    heard.remove("a1");
+    replies.remove("a0");
+    replies.remove("a1");
     catalog = CopyCondition.UNREACHABLE;
     Problem.Fallback gone =
         diagnosis().fallbackIfLost(Set.of("c0", "a0", "a1"), "a0").orElseThrow();
@@ -436,7 +438,7 @@ class CopyExaminerTest {
 
   @Test
   void theOtherArchiveTakesOverIfThePrimaryNeverReturns() {
-    heard.remove("a0");
+    replies.remove("a0");
     Problem.Fallback gone = diagnosis().fallbackIfLost(Set.of("a0"), "a0").orElseThrow();
     assertThat(gone.remedy().command()).isEqualTo("backstay replica promote vol0 a1");
     assertThat(gone.remedy().loses()).isEmpty();

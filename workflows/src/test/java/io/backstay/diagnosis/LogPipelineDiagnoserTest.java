@@ -8,7 +8,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;
@@ -51,10 +51,10 @@ class LogPipelineDiagnoserTest {
                     new ShippingSettings(
                         List.of("p0"), releasePolicy, ShippingSettings.NONE.compression(), 0, 0L)))
             .build();
-    Map<String, Reply.Volumes> heard = new TreeMap<>(up);
-    heard.put(server, new Reply.Volumes(List.of(info)));
+    Map<String, Reply.Volumes> replies = new TreeMap<>(up);
+    replies.put(server, new Reply.Volumes(List.of(info)));
     VolumeEvidence evidence =
-        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, heard, Map.of(), NOW);
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, Map.of(), NOW);
     return new LogPipelineDiagnoser(evidence);
   }
 
@@ -86,7 +86,7 @@ class LogPipelineDiagnoserTest {
             Optional.empty(),
             Optional.empty());
     Reply.LogInfo log =
-        Brief.logInfo(
+        RecordFixtures.logInfo(
             "nbd:",
             used,
             4 * GIB,
@@ -199,7 +199,8 @@ class LogPipelineDiagnoserTest {
             Optional.empty(),
             false);
     var archive =
-        Brief.archiveInfo(Optional.empty(), Optional.of(chain), Optional.empty(), Optional.empty());
+        RecordFixtures.archiveInfo(
+            Optional.empty(), Optional.of(chain), Optional.empty(), Optional.empty());
     var info =
         new Reply.VolumeInfo(
             "vol0",
@@ -228,7 +229,7 @@ class LogPipelineDiagnoserTest {
             oldestUnsent,
             Optional.empty());
     var log =
-        Brief.logInfo(
+        RecordFixtures.logInfo(
             "nbd:",
             4096,
             GIB,

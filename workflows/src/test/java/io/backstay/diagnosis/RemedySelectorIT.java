@@ -65,8 +65,8 @@ class RemedySelectorIT {
   void everyCombinationOfConditionsHasOneRemedyThatAvoidsNeedlessLoss() {
     List<BiConsumer<CopyConditions, Map<VolumeCopy, RemedyChoice>>> checks =
         List.of(
-            RemedySelectorIT::whatIsAwayIsNeverTakenForLost,
-            RemedySelectorIT::nothingThatAsksForApprovalIsChosenWhileAHarmlessWayWorks,
+            RemedySelectorIT::whatIsUnreachableIsNeverTakenForLost,
+            RemedySelectorIT::nothingThatAsksForApprovalIsChosenWhileAHarmlessRemedyWorks,
             RemedySelectorIT::noBackupReadsFromASourceWithAFinding,
             RemedySelectorIT::pointsAreCopiedAndRestoredOnlyFromWhereTheyAre,
             RemedySelectorIT::aFullBackupIsMadeOnlyWhereThereIsNoHistoryToContinue,
@@ -74,7 +74,7 @@ class RemedySelectorIT {
     walk((all, choices) -> checks.forEach(check -> check.accept(all, choices)));
   }
 
-  private static void whatIsAwayIsNeverTakenForLost(
+  private static void whatIsUnreachableIsNeverTakenForLost(
       CopyConditions all, Map<VolumeCopy, RemedyChoice> choices) {
     choices.forEach((copy, choice) -> {
       boolean gaveUp = choice.kind() == RemedyKind.UNRECOVERABLE;
@@ -86,7 +86,7 @@ class RemedySelectorIT {
     });
   }
 
-  private static void nothingThatAsksForApprovalIsChosenWhileAHarmlessWayWorks(
+  private static void nothingThatAsksForApprovalIsChosenWhileAHarmlessRemedyWorks(
       CopyConditions all, Map<VolumeCopy, RemedyChoice> choices) {
     choices.forEach((copy, choice) -> {
       if (!choice.kind().needsApproval()) return;

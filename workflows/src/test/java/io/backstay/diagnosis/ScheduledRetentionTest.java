@@ -125,12 +125,12 @@ class ScheduledRetentionTest {
   }
 
   private static List<Problem> findings(RetentionInfo retention, OverdueChecker overdueChecker) {
-    var heard = Map.of("a0", new Reply.Volumes(List.of(info("vol0", retention))));
+    var replies = Map.of("a0", new Reply.Volumes(List.of(info("vol0", retention))));
     VolumeEvidence evidence =
-        new VolumeEvidence("c0", CopyCondition.HEALTHY, record("vol0"), heard, Map.of(), NOW);
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record("vol0"), replies, Map.of(), NOW);
     return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream()
-            .filter(one -> one.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
+            .filter(problem -> problem.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
             .toList();
   }
 
@@ -184,14 +184,14 @@ class ScheduledRetentionTest {
   /** The ids of the findings of a volume with copies at a0 and a1. */
   private static List<String> ofReplicated(List<String> answering, OverdueChecker overdueChecker) {
     VolumeRecord record = record("vol0").withReplica("a1");
-    Map<String, Reply.Volumes> heard = new HashMap<>();
+    Map<String, Reply.Volumes> replies = new HashMap<>();
     for (String server : answering)
-      heard.put(
+      replies.put(
           server,
           new Reply.Volumes(
               record.dependsOn(server) ? List.of(info("vol0", RetentionInfo.NONE)) : List.of()));
     VolumeEvidence evidence =
-        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, heard, Map.of(), NOW);
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, Map.of(), NOW);
     return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream().map(Problem::id).toList();
   }

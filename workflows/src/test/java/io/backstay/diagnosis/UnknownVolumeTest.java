@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.VolumeKind;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Map;
@@ -42,7 +42,7 @@ class UnknownVolumeTest {
 
   private static final Optional<Reply.ArchiveVolumeInfo> ARCHIVE =
       Optional.of(
-          Brief.archiveInfo(
+          RecordFixtures.archiveInfo(
               Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()));
 
   private static final Optional<Reply.SpoolInfo> SPOOL =

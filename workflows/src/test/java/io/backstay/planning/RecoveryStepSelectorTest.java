@@ -10,7 +10,7 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.workflow.recovery.HealWorkflow;
@@ -77,7 +77,7 @@ class RecoveryStepSelectorTest {
                 Optional.empty(),
                 Optional.empty(),
                 Optional.of(
-                    Brief.archiveInfo(
+                    RecordFixtures.archiveInfo(
                         Optional.of(POINT),
                         Optional.empty(),
                         Optional.empty(),

@@ -2,8 +2,8 @@ package io.backstay.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.IdleSchedule.Reason;
 import java.time.Duration;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rule S4. The group has the plain volumes vm1 and vm2 and the logged volume log0, all at a0. */
 class IdleScheduleTest {
-  private final MemoryServers servers = new MemoryServers(new QuickTime());
+  private final MemoryServers servers = new MemoryServers(new FastForwardEnv());
 
   @BeforeEach
   void protect() {

@@ -12,7 +12,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -43,8 +43,8 @@ class PlacementPolicyTest {
    */
   private static List<ServerRecord> archives(String archives) {
     return Stream.of(archives.split(", "))
-        .map(one -> one.replace("-", "").split(" ", -1))
-        .map(one -> server(one[0], Role.ARCHIVE, one[1], one[2], one[3]))
+        .map(description -> description.replace("-", "").split(" ", -1))
+        .map(fields -> server(fields[0], Role.ARCHIVE, fields[1], fields[2], fields[3]))
         .toList();
   }
 
@@ -63,7 +63,7 @@ class PlacementPolicyTest {
 
   private static PlacementPolicy group(String archives, VolumeRecord... volumes) {
     return PlacementPolicy.of(
-        Brief.catalogView(
+        RecordFixtures.catalogView(
             new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
             "g",
             Instant.EPOCH,
@@ -148,7 +148,7 @@ class PlacementPolicyTest {
         "rack | a0 n0 - -, a1 n1 - -               | without the label 'rack': a0, a1",
         "host | a0 n0 - r1, a1 n0 - r2             | all on host n0: a0, a1",
       })
-  void aRefusalNamesWhatIsMissing(String spread, String archives, String found) {
+  void anErrorNamesWhatIsMissing(String spread, String archives, String found) {
     ErrorInfo error = refused(group(archives), 2, spread);
     assertThat(error.message())
         .startsWith("2 copies require archives ")
@@ -205,7 +205,7 @@ class PlacementPolicyTest {
             .storage("s0")
             .archives(List.of("a0", "a1"))
             .primary("a0")
-            .log(Optional.of(Brief.logPlan("/l", 1 << 30, 1 << 26)))
+            .log(Optional.of(RecordFixtures.writeLogConfig("/l", 1 << 30, 1 << 26)))
             .build();
     assertThat(group("a0 n0 - r1, a1 n1 - r1, a2 n2 - r2").findColocation(logged).orElseThrow())
         .extracting(

@@ -17,7 +17,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.DeviceInfo;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.backup.FullBackupPlan;
@@ -61,7 +61,7 @@ class PlansTest {
   }
 
   private static CatalogView group(ServerRecord... servers) {
-    return Brief.catalogView(
+    return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,

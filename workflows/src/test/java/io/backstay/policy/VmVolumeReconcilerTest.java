@@ -11,7 +11,7 @@ import io.backstay.model.VmInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.volume.SetVolumePlan;
@@ -60,7 +60,7 @@ class VmVolumeReconcilerTest {
                     name + ":1",
                     ""))
             .toList();
-    return Brief.catalogView(
+    return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -93,34 +93,34 @@ class VmVolumeReconcilerTest {
     return new Reply.Vms(List.of(vm), List.of(), Optional.empty(), true, List.of(), Map.of());
   }
 
-  private List<String> changes(Map<String, Reply.Vms> heard) {
-    return new VmVolumeReconciler(view(), heard)
+  private List<String> changes(Map<String, Reply.Vms> replies) {
+    return new VmVolumeReconciler(view(), replies)
         .nextChanges(_ -> true).stream()
-            .map(one ->
+            .map(change ->
                 "%s %s at %s %s"
                     .formatted(
-                        one.isNew() ? "add" : "move",
-                        one.volume(),
-                        one.storage().name(),
-                        one.archives()))
+                        change.isNew() ? "add" : "move",
+                        change.volume(),
+                        change.storage().name(),
+                        change.archives()))
             .toList();
   }
 
   @Test
-  void aNewDiskGetsTheArchivesOfItsMachine() {
+  void aNewDiskGetsTheArchivesOfItsVm() {
     assertThat(changes(Map.of("s0", web(UUID, "vda")))).isEmpty();
     assertThat(changes(Map.of("s0", web(UUID, "vda", "vdb"))))
         .containsExactly("add web-vdb at s0 [a0]");
   }
 
   @Test
-  void theDefinitionOfAMachineThatWasDefinedAgainMovesFirst() {
+  void theDefinitionOfAVmThatWasDefinedAgainMovesFirst() {
     assertThat(changes(Map.of("s0", web(OTHER, "vda"))))
         .containsExactly("move web-definition at s0 []");
   }
 
   @Test
-  void aMachineChangesHostsOnlyIfItsFormerHostConfirmsThatItHasLeft() {
+  void aVmChangesHostsOnlyIfItsFormerHostConfirmsThatItHasLeft() {
     Reply.Vms there = web(UUID, "vda");
     var blind = Reply.Vms.unknown("libvirt is down", true, List.of());
 
@@ -132,7 +132,7 @@ class VmVolumeReconcilerTest {
   }
 
   @Test
-  void aDiskThatStayedOnALostHostDoesNotHoldUpTheMachine() {
+  void aDiskThatStayedOnALostHostDoesNotHoldUpTheVm() {
     volumes.put("web-definition", record("definition").withStorage("s1"));
 
     assertThat(new VmVolumeReconciler(view(), Map.of()).detachedVolumes())

@@ -2,8 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.activity.TemporalRunLiveness;
 import io.backstay.seam.Env;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -25,7 +25,7 @@ class BackstayWorkerIT {
   private static final FullBackupWorkflow.Input INPUT =
       new FullBackupWorkflow.Input("vol0", null, null);
 
-  private final QuickTime time = new QuickTime();
+  private final FastForwardEnv time = new FastForwardEnv();
   private final MemoryServers servers = new MemoryServers(time);
   private final int port = freePort();
   private final TemporalClientConfig access =
@@ -84,14 +84,14 @@ class BackstayWorkerIT {
   /** Rule K3: closing a worker stops no operation; the next worker attaches to it. */
   @Test
   void theNextWorkerResumesWatchingForAClosedOne() throws Exception {
-    servers.holdStill();
+    servers.pauseOperations();
     StartResult started;
     try (BackstayWorker worker = start()) {
       started = runs.start(INPUT);
       while (servers.operations("s0").isEmpty()) Thread.onSpinWait();
       assertThat(worker.error()).isEmpty();
     }
-    servers.resume();
+    servers.resumeOperations();
     try (BackstayWorker next = start()) {
       assertThat(runs.await(started, Duration.ofSeconds(60)))
           .containsInstanceOf(RunOutcome.Completed.class);

@@ -119,7 +119,7 @@ class BadInputTest {
   /** The web UI offers the run's signals, and sends them without input if the user enters none. */
   @Test
   void noSignalStopsARun() throws Exception {
-    GROUP.servers.holdStill();
+    GROUP.servers.pauseOperations();
     StartResult run = GROUP.startRaw("FullBackup", "signals", "{\"volume\":\"vol0\"}");
     GROUP.until(() -> GROUP.status(run).operation() != null);
     for (String signal : List.of("alarm", "news", "approve")) {
@@ -129,7 +129,7 @@ class BadInputTest {
       GROUP.signal(run, signal, Map.of());
     }
     assertThat(GROUP.status(run).operation()).isNotNull();
-    GROUP.servers.resume();
+    GROUP.servers.resumeOperations();
     assertThat(GROUP.await(run)).isInstanceOf(RunOutcome.Completed.class);
   }
 
@@ -147,14 +147,14 @@ class BadInputTest {
   /** In the same words as the command line (rule K2). */
   @Test
   void aMultiVolumeRunNamesTheRunThatBlocksIt() throws Exception {
-    GROUP.servers.holdStill();
+    GROUP.servers.pauseOperations();
     StartResult manual = GROUP.runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null));
     GROUP.until(() -> GROUP.status(manual).operation() != null);
     RunOutcome outcome =
         GROUP.await(GROUP.runs.start(new ForEachVolumeWorkflow.Input("vol0", "FullBackup", null)));
     assertThat(((RunOutcome.Failed) outcome).error().found())
         .startsWith("vol0: full-backup/vol0 is running already. Next: wait for it");
-    GROUP.servers.resume();
+    GROUP.servers.resumeOperations();
     GROUP.await(manual);
   }
 }

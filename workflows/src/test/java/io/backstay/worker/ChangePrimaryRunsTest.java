@@ -33,7 +33,7 @@ class ChangePrimaryRunsTest {
   }
 
   private ChangePrimaryWorkflow.Result change(String volume, String to) throws Exception {
-    return group.completed(
+    return group.expectResult(
         new ChangePrimaryWorkflow.Input(volume, to, null), ChangePrimaryWorkflow.Result.class);
   }
 
@@ -67,10 +67,10 @@ class ChangePrimaryRunsTest {
   void anUnreachableOldPrimaryOfAPlainVolumeMustBeAccepted() throws Exception {
     group.servers.protect(record("c0", "vol0").withReplica("a1"));
     group.servers.stop("a0");
-    ErrorInfo error = group.refused(new ChangePrimaryWorkflow.Input("vol0", "a1", null));
+    ErrorInfo error = group.expectError(new ChangePrimaryWorkflow.Input("vol0", "a1", null));
     assertThat(error.code()).isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(error.next()).contains("--accept-gap");
-    group.completed(
+    group.expectResult(
         new ChangePrimaryWorkflow.Input("vol0", "a1", true), ChangePrimaryWorkflow.Result.class);
     assertThat(record("s0", "vol0").archives()).containsExactly("a1");
     assertThat(record("s0", "vol0").replicas()).isEqualTo(List.of("a0"));
@@ -79,7 +79,7 @@ class ChangePrimaryRunsTest {
   @Test
   void anArchiveThatDoesNotGetTheLogIsRefused() throws Exception {
     group.servers.protect(record("c0", "log0").withReplica("a1"));
-    ErrorInfo error = group.refused(new ChangePrimaryWorkflow.Input("log0", "a1", null));
+    ErrorInfo error = group.expectError(new ChangePrimaryWorkflow.Input("log0", "a1", null));
     assertThat(error.code()).isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(error.next()).contains("backstay synchronize log0 --archive a1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a0");
@@ -93,12 +93,12 @@ class ChangePrimaryRunsTest {
     group.servers.protect(record("c0", "log0").withArchive("a1"));
     group.servers.protect(record("c0", "log1").withReplica("a1"));
     var all = new ForEachVolumeWorkflow.Input("*", "ChangePrimary", Map.of("to", "a1"));
-    ErrorInfo error = group.refused(all);
+    ErrorInfo error = group.expectError(all);
     assertThat(error.message()).isEqualTo("1 of 2 failed");
     assertThat(error.found()).contains("log1: a1 cannot become").contains("synchronize log1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a1");
     group.servers.protect(record("c0", "log1").withArchive("a1"));
-    assertThat(group.completed(all, ForEachVolumeWorkflow.Result.class).done())
+    assertThat(group.expectResult(all, ForEachVolumeWorkflow.Result.class).done())
         .containsExactlyInAnyOrder("log0", "log1");
     assertThat(record("s0", "log1").primary()).isEqualTo("a1");
     assertThat(record("s0", "log2").allArchives()).isEqualTo(List.of("a0"));
@@ -108,10 +108,10 @@ class ChangePrimaryRunsTest {
   @Test
   void thePrimaryArchiveNeedsNoReplication() throws Exception {
     var schedule = new ForEachVolumeWorkflow.Input("*", "Replicate", Map.of("to", "a0"));
-    assertThat(group.refused(schedule).found()).contains("a0 has the only copy of log0");
+    assertThat(group.expectError(schedule).found()).contains("a0 has the only copy of log0");
     for (String volume : List.of("log0", "vol0"))
       group.servers.protect(record("c0", volume).withReplica("a1"));
-    assertThat(group.completed(schedule, ForEachVolumeWorkflow.Result.class).nothingToDo())
+    assertThat(group.expectResult(schedule, ForEachVolumeWorkflow.Result.class).nothingToDo())
         .containsExactlyInAnyOrder("log0", "vol0");
   }
 }

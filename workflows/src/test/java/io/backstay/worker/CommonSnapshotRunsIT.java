@@ -50,7 +50,7 @@ class CommonSnapshotRunsIT {
   @Test
   void everyVolumeFinishesAStepBeforeAnyBeginsTheNext() throws Exception {
     CommonSnapshotWorkflow.Result result =
-        group.completed(BOTH, CommonSnapshotWorkflow.Result.class);
+        group.expectResult(BOTH, CommonSnapshotWorkflow.Result.class);
 
     assertThat(steps("HoldWrites", "ReleaseWrites", "CommitSnapshot"))
         .containsExactly(
@@ -70,7 +70,7 @@ class CommonSnapshotRunsIT {
   void nothingIsLabelledUnlessEveryHoldIsConfirmed() throws Exception {
     refuseReleaseAtS1(ErrorCode.UNKNOWN_OPERATION);
 
-    ErrorInfo error = group.refused(BOTH);
+    ErrorInfo error = group.expectError(BOTH);
 
     assertThat(error.found()).isEqualTo("too late");
     assertThat(steps("CommitSnapshot")).isEmpty();
@@ -81,27 +81,27 @@ class CommonSnapshotRunsIT {
   void clocksThatDifferFailTheRunAtOnce() throws Exception {
     refuseReleaseAtS1(ErrorCode.CLOCK_SKEW);
 
-    assertThat(group.refused(BOTH).code()).isEqualTo(ErrorCode.CLOCK_SKEW);
+    assertThat(group.expectError(BOTH).code()).isEqualTo(ErrorCode.CLOCK_SKEW);
     assertThat(steps("HoldWrites")).hasSize(2);
   }
 
   @Test
   void noVolumeIsDisturbedWhileAStorageServerIsUnreachable() throws Exception {
     group.servers.stop("s1");
-    StartResult started = group.begin(BOTH);
+    StartResult started = group.startRun(BOTH);
     group.until(() -> Collections.frequency(group.servers.journal(), "s0 ListVolumes") > 1);
     assertThat(steps("PrepareSnapshot")).isEmpty();
 
     group.servers.restart("s1");
 
-    assertThat(group.completed(started, CommonSnapshotWorkflow.Result.class).snapshots())
+    assertThat(group.expectResult(started, CommonSnapshotWorkflow.Result.class).snapshots())
         .hasSize(2);
   }
 
   @Test
   void aPlainVolumeIsRefused() throws Exception {
     ErrorInfo error =
-        group.refused(new CommonSnapshotWorkflow.Input("log0,vol0", null, null, null));
+        group.expectError(new CommonSnapshotWorkflow.Input("log0,vol0", null, null, null));
 
     assertThat(error.code()).isEqualTo(ErrorCode.NEEDS_LOG);
     assertThat(steps("PrepareSnapshot")).isEmpty();
@@ -115,7 +115,7 @@ class CommonSnapshotRunsIT {
 
   @Test
   void aScheduleTakesOneSnapshotOfAllItsVolumes() throws Exception {
-    group.completed(
+    group.expectResult(
         new ForEachVolumeWorkflow.Input("log*", "CommonSnapshot", null),
         ForEachVolumeWorkflow.Result.class);
 

@@ -59,7 +59,7 @@ class DamageRepairSchedulerTest {
     repairOnlyBy(OperationKind.HEAL);
     check();
 
-    assertThat(group.end(id)).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome(id)).isInstanceOf(RunOutcome.Completed.class);
     assertThat(started).containsOnly(OperationKind.HEAL);
   }
 
@@ -68,7 +68,7 @@ class DamageRepairSchedulerTest {
     repairOnlyBy(OperationKind.HASH_BACKUP);
     check();
 
-    assertThat(group.end(id)).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome(id)).isInstanceOf(RunOutcome.Completed.class);
     assertThat(started).containsExactly(OperationKind.HEAL, OperationKind.HASH_BACKUP);
   }
 
@@ -77,7 +77,7 @@ class DamageRepairSchedulerTest {
     repairOnlyBy();
     check();
 
-    RunOutcome outcome = group.end(id);
+    RunOutcome outcome = group.awaitOutcome(id);
     RunKey run = group.runs.find(id);
     check();
 
@@ -96,7 +96,7 @@ class DamageRepairSchedulerTest {
     repairOnlyBy(OperationKind.HASH_BACKUP);
     check();
 
-    group.end(id);
+    group.awaitOutcome(id);
 
     assertThat(started).containsOnly(OperationKind.HASH_BACKUP);
   }

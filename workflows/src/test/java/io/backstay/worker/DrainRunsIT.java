@@ -40,7 +40,7 @@ class DrainRunsIT {
   }
 
   private DrainWorkflow.Result drain(String server, String to) throws Exception {
-    return group.completed(
+    return group.expectResult(
         group.runs.start(new DrainWorkflow.Input(server, to, null)), DrainWorkflow.Result.class);
   }
 
@@ -53,7 +53,7 @@ class DrainRunsIT {
     assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
     for (String volume : result.moved()) {
       assertThat(record(volume).allArchives()).isEqualTo(List.of("a1"));
-      assertThat(group.servers.isAt("a0", volume)).isTrue();
+      assertThat(group.servers.hasVolume("a0", volume)).isTrue();
     }
     assertThat(group.servers.points("log0")).hasSizeGreaterThanOrEqualTo(before);
     assertThat(group.servers.isSteady()).isTrue();
@@ -71,7 +71,7 @@ class DrainRunsIT {
     assertThat(first.failed()).containsOnlyKeys("log1");
     assertThat(first.failed().get("log1")).contains("it is stopped");
     assertThat(group.servers.recordAt("s0", "log1").orElseThrow().primary()).isEqualTo("a0");
-    group.servers.undisturbed();
+    group.servers.clearCallHooks();
     assertThat(drain("a0", null).moved()).containsExactly("log1");
   }
 
@@ -90,7 +90,7 @@ class DrainRunsIT {
   void volumesThatOnlyADeadArchiveHadAreBackedUpAgain() throws Exception {
     group.servers.stop("a0");
     DrainWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             group.runs.start(new DrainWorkflow.Input("a0", null, true)),
             DrainWorkflow.Result.class);
     assertThat(result.failed()).isEmpty();
@@ -106,7 +106,7 @@ class DrainRunsIT {
     group.servers.stop("a0");
 
     DrainWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             group.runs.start(new DrainWorkflow.Input("a0", null, true)),
             DrainWorkflow.Result.class);
 
@@ -140,7 +140,7 @@ class DrainRunsIT {
   /** The clients have to disconnect from the storage themselves. */
   @Test
   void aStandbyBecomesTheTargetWhenAStorageIsDrained() throws Exception {
-    group.completed(
+    group.expectResult(
         new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
         ChangeStandbyWorkflow.Result.class);
     assertThat(drain("s0", null).failed().get("log0"))

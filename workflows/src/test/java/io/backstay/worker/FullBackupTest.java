@@ -36,7 +36,7 @@ class FullBackupTest {
   @Test
   void aBackupCreatesAPointAndLeavesNothingBehind() throws Exception {
     FullBackupWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new FullBackupWorkflow.Input("vol0", "100MiB/s", "a0"),
             FullBackupWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(2);
@@ -48,8 +48,8 @@ class FullBackupTest {
 
   @Test
   void theStatusNamesStepPlanServerAndOperation() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(INPUT);
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started))
         .isEqualTo(
@@ -64,19 +64,19 @@ class FullBackupTest {
                 null,
                 null,
                 null));
-    group.servers.resume();
-    group.completed(started, FullBackupWorkflow.Result.class);
+    group.servers.resumeOperations();
+    group.expectResult(started, FullBackupWorkflow.Result.class);
   }
 
   /** Rule K4: the progress, what the run waits for, and since when. */
   @Test
   void theWebUiShowsWhatARunWaitsFor() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(INPUT);
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.status(started).operation() != null);
     String waiting = "since 2026-11-21T02:13:07Z: a0 cannot be reached";
     Instant later = Instant.parse("2100-01-01T00:00:00Z");
-    group.tell(started, new ProgressUpdate(later, 1, "1.0 MiB of 4.0 MiB", waiting));
+    group.sendProgress(started, new ProgressUpdate(later, 1, "1.0 MiB of 4.0 MiB", waiting));
     group.until(() -> group.details(started).contains("**Waiting** " + waiting));
     assertThat(group.details(started))
         .contains("**Now:** sending vol0 from s0 to a0", "**Progress:** 1.0 MiB of 4.0 MiB");
@@ -85,7 +85,7 @@ class FullBackupTest {
   /** Rule F3: the failure names the existing volumes, and the run reserved nothing. */
   @Test
   void anUnknownVolumeIsRefusedWithTheKnownNames() throws Exception {
-    ErrorInfo error = group.refused(new FullBackupWorkflow.Input("vol7", null, null));
+    ErrorInfo error = group.expectError(new FullBackupWorkflow.Input("vol7", null, null));
     assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
     assertThat(error.found()).isEqualTo("volumes vol0");
     assertThat(group.servers.journal()).doesNotContain("c0 ReserveVolume");
@@ -93,7 +93,7 @@ class FullBackupTest {
 
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    ErrorInfo error = group.refused(new FullBackupWorkflow.Input("vol0", null, "a7"));
+    ErrorInfo error = group.expectError(new FullBackupWorkflow.Input("vol0", null, "a7"));
     assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(error.found()).isEqualTo("a0");
     assertThat(group.servers.isSteady()).isTrue();
@@ -110,10 +110,10 @@ class FullBackupTest {
         "INPUT_MISMATCH",
         "WRONG_GROUP"
       })
-  void aRefusalByTheStorageEndsTheRun(ErrorCode code) throws Exception {
+  void anErrorFromTheStorageEndsTheRun(ErrorCode code) throws Exception {
     ErrorInfo given = new ErrorInfo(code, "no", "back up", "a change", "look");
     group.servers.refuse((server, command) -> command instanceof Command.StartOperation, given);
-    assertThat(group.refused(INPUT)).isEqualTo(given);
+    assertThat(group.expectError(INPUT)).isEqualTo(given);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -122,23 +122,23 @@ class FullBackupTest {
    * meantime.
    */
   @Test
-  void aRetryableRefusalIsRetried() throws Exception {
+  void aRetryableErrorIsRetried() throws Exception {
     group.servers.refuse(
         (server, command) -> command instanceof Command.StartOperation,
         ErrorInfo.of(ErrorCode.NO_SPACE, "a0 is full").next("make room"));
-    StartResult started = group.begin(INPUT);
+    StartResult started = group.startRun(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
     RunDescription.RetryingActivity retryingActivity = describe().waiting().getFirst();
     assertThat(retryingActivity.activity()).isEqualTo("ExecuteOperation");
     assertThat(retryingActivity.cause()).isEqualTo("a0 is full; next: make room");
-    group.servers.undisturbed();
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    group.servers.clearCallHooks();
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
   void aRunWaitsForAnUnreachableStorage() throws Exception {
     group.servers.stop("s0");
-    StartResult started = group.begin(INPUT);
+    StartResult started = group.startRun(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
     assertThat(describe().waiting().getFirst().toString())
         .startsWith("ExecuteOperation since 2026-11-21T08:00:0") // by the watcher's clock
@@ -146,7 +146,7 @@ class FullBackupTest {
     assertThat(describe().waiting().getFirst().unreachableServer())
         .hasValueSatisfying(server -> assertThat(server.server()).isEqualTo("s0"));
     group.servers.restart("s0");
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   private RunDescription describe() {
@@ -160,20 +160,20 @@ class FullBackupTest {
   /** Rule K3. */
   @Test
   void aParkedOperationIsRestarted() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(INPUT);
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.servers.park();
     group.until(() -> group.servers.operations("s0").containsValue(State.RUNNING));
-    group.servers.resume();
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    group.servers.resumeOperations();
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   /** Rule K2: a run whose reservation was taken over ends as superseded and undoes nothing. */
   @Test
   void aSupersededRunUndoesNothing() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(INPUT);
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     long epoch = group.servers.reservations().getFirst().epoch();
     group.servers.call(
@@ -184,7 +184,7 @@ class FullBackupTest {
         "s0",
         new Command.StartOperation(
             "run9/full-backup", "vol0", epoch + 1, new Work.FullBackup("a0", "h:3", 0)));
-    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(started);
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.awaitOutcome(started);
     assertThat(failed.error().code()).isEqualTo(ErrorCode.SUPERSEDED);
     assertThat(failed.exitCode()).isEqualTo(7);
     assertThat(group.servers.journal())
@@ -196,15 +196,15 @@ class FullBackupTest {
   /** Rule K2: a conflict ends the run and names the holder of the volume, whatever its id is. */
   @Test
   void aHeldVolumeIsLeftToItsHolder() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult first = group.startRaw("FullBackup", "someone-elses-id", "{\"volume\":\"vol0\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
     StartResult second = group.startRaw("FullBackup", "another", "{\"volume\":\"vol0\"}");
-    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(second);
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.awaitOutcome(second);
     assertThat(failed.error().code()).isEqualTo(ErrorCode.ALREADY_RUNNING);
     assertThat(failed.holder().map(Reservation::workflowId)).contains("someone-elses-id");
-    group.servers.resume();
-    assertThat(group.completed(first, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    group.servers.resumeOperations();
+    assertThat(group.expectResult(first, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   /**
@@ -213,7 +213,7 @@ class FullBackupTest {
    */
   @Test
   void aHolderWhoseRunHasFinishedIsSuperseded() throws Exception {
-    group.servers.reserved(
+    group.servers.addReservation(
         new Reservation(
             "vol0",
             OperationKind.FULL_BACKUP,
@@ -222,17 +222,17 @@ class FullBackupTest {
             "hash",
             7,
             Instant.EPOCH));
-    assertThat(group.completed(INPUT, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    assertThat(group.expectResult(INPUT, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   /** Rule K4: there is no deadline, but an alarm after 15 minutes without progress. */
   @Test
   void aFifteenMinuteStallRaisesAnAlarmThatClearsOnProgress() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(INPUT);
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
-    group.time.jump(Duration.ofMinutes(16));
+    group.time.advance(Duration.ofMinutes(16));
     group.until(() -> group.status(started).alarm() != null);
     assertThat(group.status(started).alarm())
         .startsWith("full-backup of vol0 on s0 has made no progress since 2026-11-21T08:00:");
@@ -244,8 +244,8 @@ class FullBackupTest {
                 .counter()
                 .count())
         .isEqualTo(1);
-    group.servers.resume();
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    group.servers.resumeOperations();
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
     assertThat(group.history("full-backup/vol0").split("\"signalName\": \"alarm\"", -1))
         .as("raised once and taken back once")
         .hasSize(3);
@@ -254,28 +254,28 @@ class FullBackupTest {
   @Test
   void theWaitForAnUnreachableCatalogCountsFromTheFirstRequest() throws Exception {
     group.servers.stop("c0");
-    StartResult started = group.begin(INPUT);
+    StartResult started = group.startRun(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
     RunDescription.RetryingActivity retryingActivity = describe().waiting().getFirst();
     assertThat(retryingActivity.activity()).isEqualTo("Reserve");
     assertThat(retryingActivity.since()).isBetween(describe().row().started(), Instant.now());
     group.servers.restart("c0");
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
   void theStorageHandlesTheWaitForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
-    StartResult started = group.begin(INPUT);
+    StartResult started = group.startRun(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     assertThat(describe().waiting()).isEmpty();
     group.servers.restart("a0");
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(2);
   }
 
   @Test
   void theRunIsFoundByVolumeAndServer() throws Exception {
-    group.completed(INPUT, FullBackupWorkflow.Result.class);
+    group.expectResult(INPUT, FullBackupWorkflow.Result.class);
     assertThat(group.history("full-backup/vol0"))
         .contains(
             "EVENT_TYPE_UPSERT_WORKFLOW_SEARCH_ATTRIBUTES", "BackstayVolume", "BackstayServer");

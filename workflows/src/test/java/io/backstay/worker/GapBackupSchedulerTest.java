@@ -25,7 +25,7 @@ class GapBackupSchedulerTest {
 
   /** Returns the id of the run for the new gap. */
   private String overflow(long second) throws Exception {
-    group.servers.giveUpLog("log0", 7, Instant.ofEpochSecond(second));
+    group.servers.discardLog("log0", 7, Instant.ofEpochSecond(second));
     check();
     long createdVersion =
         group.servers.recordAt("c0", "log0").orElseThrow().createdVersion().orElse(0L);
@@ -47,15 +47,15 @@ class GapBackupSchedulerTest {
     assertThat(group.runs.findLatestEntry(BACKUP))
         .as("somebody may be about to start one")
         .isEmpty();
-    group.end(first);
-    group.end(BACKUP);
+    group.awaitOutcome(first);
+    group.awaitOutcome(BACKUP);
     RunKey gap = group.runs.find(first);
     RunKey backup = group.runs.find(BACKUP);
 
     check();
     assertThat(group.runs.find(first)).isEqualTo(gap);
 
-    group.end(overflow(200));
+    group.awaitOutcome(overflow(200));
     assertThat(group.runs.find(BACKUP)).isNotEqualTo(backup);
   }
 
@@ -65,7 +65,7 @@ class GapBackupSchedulerTest {
     String id = overflow(100);
     group.servers.beginSession("log0", 2, 5);
 
-    assertThat(group.end(id)).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome(id)).isInstanceOf(RunOutcome.Completed.class);
     assertThat(group.runs.findLatestEntry(BACKUP)).isEmpty();
   }
 
@@ -80,7 +80,7 @@ class GapBackupSchedulerTest {
   void nothingStartsIfTheStorageServerWasRolledBack() throws Exception {
     group.servers.protectLogged("log0", 4);
     String id = "close-gap/log0/0-2-0";
-    group.servers.log(
+    group.servers.setLogInfo(
         "log0",
         new Reply.LogInfo(
             "nbd+unix:///log0",

@@ -2,11 +2,11 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.activity.MemoryServers.Interruption;
+import io.backstay.activity.MemoryServers.CallHook;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.core.RunInput;
@@ -50,7 +50,7 @@ class InterruptionIT {
   private static final int AT_ONCE = 40;
 
   /** Before a call reaches its server, or after the server acted and before its reply arrives. */
-  private enum Moment {
+  private enum CallPhase {
     BEFORE,
     AFTER
   }
@@ -64,28 +64,29 @@ class InterruptionIT {
     Attempt(TestWorkflowEnvironment temporal, Scenario scenario, String name) {
       this.scenario = scenario;
       this.name = name;
-      this.group = TestGroup.beside(temporal, name);
+      this.group = TestGroup.inNamespace(temporal, name);
     }
 
-    void interruptAt(int call, Moment moment, Interruption what) {
+    void interruptAt(int call, CallPhase callPhase, CallHook what) {
       AtomicBoolean once = new AtomicBoolean();
-      Interruption at =
+      CallHook at =
           (number, server, command) -> {
             if (number == call && once.compareAndSet(false, true)) {
-              what.at(number, server, command);
+              what.onCall(number, server, command);
             }
           };
-      Interruption nothing = (_, _, _) -> {};
-      group.servers.interrupt(
-          moment == Moment.BEFORE ? at : nothing, moment == Moment.AFTER ? at : nothing);
+      CallHook nothing = (_, _, _) -> {};
+      group.servers.setCallHooks(
+          callPhase == CallPhase.BEFORE ? at : nothing,
+          callPhase == CallPhase.AFTER ? at : nothing);
     }
 
     /** The latch opens when the worker is dead. */
-    CountDownLatch killAt(int call, Moment moment, Supplier<TestGroup.TestWorker> worker) {
+    CountDownLatch killAt(int call, CallPhase callPhase, Supplier<TestGroup.TestWorker> worker) {
       CountDownLatch dead = new CountDownLatch(1);
       interruptAt(
           call,
-          moment,
+          callPhase,
           (_, server, _) -> {
             try {
               worker.get().die();
@@ -104,7 +105,7 @@ class InterruptionIT {
     }
 
     RunOutcome run() throws UnreachableException, BackstayException {
-      return group.await(group.begin(scenario.input()));
+      return group.await(group.startRun(scenario.input()));
     }
 
     void assertDone(RunOutcome outcome) {
@@ -125,7 +126,7 @@ class InterruptionIT {
               ? new RestoreWorkflow.Input(
                   restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null, null)
               : scenario.input();
-      return group.await(group.begin(input));
+      return group.await(group.startRun(input));
     }
 
     void cancel() throws UnreachableException {
@@ -183,23 +184,24 @@ class InterruptionIT {
 
   /** The interruption of each attempt, and the expected result. */
   private interface Trial {
-    void of(Attempt attempt, int call, Moment moment) throws Exception;
+    void of(Attempt attempt, int call, CallPhase callPhase) throws Exception;
   }
 
   /** The step at which a run is interrupted. */
-  private record Place(Scenario scenario, int call, Moment moment) {
+  private record InterruptionPoint(Scenario scenario, int call, CallPhase moment) {
     String name(String how) {
       return "%s-%s-%s-%d".formatted(scenario, how, moment, call);
     }
   }
 
-  private static List<Place> places(List<Scenario> scenarios) throws Exception {
-    List<Place> places = new ArrayList<>();
+  private static List<InterruptionPoint> places(List<Scenario> scenarios) throws Exception {
+    List<InterruptionPoint> places = new ArrayList<>();
     try (TestWorkflowEnvironment temporal = TestGroup.newTemporal()) {
       for (Scenario scenario : scenarios) {
         int calls = callsOf(temporal, scenario);
         for (int call = 1; call <= calls; call++)
-          for (Moment moment : Moment.values()) places.add(new Place(scenario, call, moment));
+          for (CallPhase callPhase : CallPhase.values())
+            places.add(new InterruptionPoint(scenario, call, callPhase));
       }
     }
     return places;
@@ -207,10 +209,14 @@ class InterruptionIT {
 
   private static void tryEverywhere(List<Scenario> scenarios, String how, Trial trial)
       throws Exception {
-    List<Place> chosen =
-        Sample.of(places(scenarios), SAMPLE_SIZE, place -> PINNED.contains(place.name(how)));
+    List<InterruptionPoint> chosen =
+        CaseSampler.of(
+            places(scenarios),
+            SAMPLE_SIZE,
+            interruptionPoint -> PINNED.contains(interruptionPoint.name(how)));
     List<Throwable> failures = new ArrayList<>();
-    for (List<Place> some : chosen.stream().gather(Gatherers.windowFixed(AT_ONCE)).toList())
+    for (List<InterruptionPoint> some :
+        chosen.stream().gather(Gatherers.windowFixed(AT_ONCE)).toList())
       failures.addAll(tryTogether(some, how, trial));
     assertThat(failures).as("of %d trials", chosen.size()).isEmpty();
   }
@@ -219,21 +225,23 @@ class InterruptionIT {
    * Runs trials in parallel, because they mostly wait, and returns their failures. They get a fresh
    * test server, because a server slows down with every timer that it has ever had.
    */
-  private static List<Throwable> tryTogether(List<Place> places, String how, Trial trial) {
+  private static List<Throwable> tryTogether(
+      List<InterruptionPoint> places, String how, Trial trial) {
     List<Future<?>> tried = new ArrayList<>();
     try (TestWorkflowEnvironment temporal = TestGroup.newTemporal();
         ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      for (Place place : places)
+      for (InterruptionPoint interruptionPoint : places)
         tried.add(
             threads.submit(() -> {
-              try (Attempt attempt = new Attempt(temporal, place.scenario, place.name(how))) {
-                trial.of(attempt, place.call, place.moment);
+              try (Attempt attempt =
+                  new Attempt(temporal, interruptionPoint.scenario, interruptionPoint.name(how))) {
+                trial.of(attempt, interruptionPoint.call, interruptionPoint.moment);
               }
               return null;
             }));
     }
     return tried.stream()
-        .filter(one -> one.state() == Future.State.FAILED)
+        .filter(future -> future.state() == Future.State.FAILED)
         .map(Future::exceptionNow)
         .toList();
   }
@@ -244,10 +252,10 @@ class InterruptionIT {
     tryEverywhere(
         Scenario.ALL,
         "death",
-        (attempt, call, moment) -> {
+        (attempt, call, callPhase) -> {
           TestGroup.TestWorker first = attempt.group.startWorker();
-          CountDownLatch dead = attempt.killAt(call, moment, () -> first);
-          StartResult started = attempt.group.begin(attempt.scenario.input());
+          CountDownLatch dead = attempt.killAt(call, callPhase, () -> first);
+          StartResult started = attempt.group.startRun(attempt.scenario.input());
           attempt.awaitInterruption(dead);
           attempt.group.startWorker();
           attempt.assertDone(attempt.group.await(started));
@@ -261,12 +269,12 @@ class InterruptionIT {
     tryEverywhere(
         Scenario.ALL,
         "emptied",
-        (attempt, call, moment) -> {
+        (attempt, call, callPhase) -> {
           CompletableFuture<TestGroup.TestWorker> first = new CompletableFuture<>();
-          CountDownLatch dead = attempt.killAt(call, moment, first::join);
-          StartResult started = attempt.group.begin(attempt.scenario.input());
+          CountDownLatch dead = attempt.killAt(call, callPhase, first::join);
+          StartResult started = attempt.group.startRun(attempt.scenario.input());
           // As the command line does. Otherwise, a busy worker might record the run too late.
-          attempt.group.runs.recordInCatalog(started.run(), attempt.group.servers.unobserved());
+          attempt.group.runs.recordInCatalog(started.run(), attempt.group.servers.withoutHooks());
           first.complete(attempt.group.startRecordingWorker());
           attempt.awaitInterruption(dead);
           try (TestGroup next = attempt.group.inEmptyTemporal()) {
@@ -289,7 +297,7 @@ class InterruptionIT {
     // Real servers fetch changed volume records from the catalog, and a restarted drain relies on
     // that. The in-memory servers do not, so the test passes the records on.
     if (attempt.name.startsWith("drain"))
-      List.of("log0", "vol0").forEach(next.servers::spreadRecord);
+      List.of("log0", "vol0").forEach(next.servers::propagateRecord);
     next.startRecordingWorker();
     if (hasEnded) {
       assertThat(next.runs.findLatestEntry(lost.run().workflowId())).as(attempt.name).isEmpty();
@@ -314,11 +322,11 @@ class InterruptionIT {
     tryEverywhere(
         Scenario.ALL,
         "loss",
-        (attempt, call, moment) -> {
+        (attempt, call, callPhase) -> {
           attempt.group.startWorker();
           attempt.interruptAt(
               call,
-              moment,
+              callPhase,
               (_, server, _) -> {
                 throw new UnreachableException(server + ": connection reset", null);
               });
@@ -342,9 +350,9 @@ class InterruptionIT {
     tryEverywhere(
         alone,
         "cancel",
-        (attempt, call, moment) -> {
+        (attempt, call, callPhase) -> {
           attempt.group.startWorker();
-          attempt.interruptAt(call, moment, (_, _, _) -> attempt.cancel());
+          attempt.interruptAt(call, callPhase, (_, _, _) -> attempt.cancel());
           RunOutcome outcome = attempt.run();
           outcomes.add(outcome);
           assertThat(attempt.group.servers.isSteady()).as(attempt.name + " is steady").isTrue();
@@ -373,17 +381,17 @@ class InterruptionIT {
     tryEverywhere(
         reserving,
         "terminate",
-        (attempt, call, moment) -> {
+        (attempt, call, callPhase) -> {
           attempt.group.startWorker();
           CountDownLatch reached = new CountDownLatch(1);
           attempt.interruptAt(
               call,
-              moment,
+              callPhase,
               (_, _, _) -> {
                 attempt.terminate();
                 reached.countDown();
               });
-          StartResult started = attempt.group.begin(attempt.scenario.input());
+          StartResult started = attempt.group.startRun(attempt.scenario.input());
           attempt.awaitInterruption(reached);
           assertThat(attempt.group.await(started)).isInstanceOf(RunOutcome.Terminated.class);
           attempt.assertRepaired(attempt.again());

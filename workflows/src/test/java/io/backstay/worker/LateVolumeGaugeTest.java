@@ -16,8 +16,8 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.OverdueChecker;
-import io.backstay.twin.Brief;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -54,7 +54,7 @@ class LateVolumeGaugeTest {
   private final Map<String, Point> newest = new HashMap<>();
 
   /** The answers of catalog and archives. */
-  private final class Answers implements ServerRpc {
+  private final class FakeServerRpc implements ServerRpc {
     @Override
     public Reply call(String server, Command command) {
       return switch (command) {
@@ -77,7 +77,7 @@ class LateVolumeGaugeTest {
                             Optional.empty(),
                             Optional.empty(),
                             Optional.of(
-                                Brief.archiveInfo(
+                                RecordFixtures.archiveInfo(
                                     Optional.of(point),
                                     Optional.empty(),
                                     Optional.empty(),
@@ -89,7 +89,7 @@ class LateVolumeGaugeTest {
 
     @Override
     public CatalogView catalog() {
-      return Brief.catalogView(
+      return RecordFixtures.catalogView(
           new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
           "g",
           NOW,
@@ -149,19 +149,19 @@ class LateVolumeGaugeTest {
 
   private Map<String, Double> measured() throws Exception {
     SimpleMeterRegistry metrics = new SimpleMeterRegistry();
-    new LateVolumeGauge(new Answers(), metrics, new ManualTime(NOW, 1)).update();
+    new LateVolumeGauge(new FakeServerRpc(), metrics, new ManualEnv(NOW, 1)).update();
     Map<String, Double> late = new HashMap<>();
     metrics
         .find("backstay.schedule.late")
         .tagKeys("volume")
         .gauges()
-        .forEach(one -> late.put(one.getId().getTag("schedule"), one.value()));
+        .forEach(gauge -> late.put(gauge.getId().getTag("schedule"), gauge.value()));
     return late;
   }
 
   private List<String> notified() throws Exception {
-    OverdueChecker overdueChecker = new CatalogScheduleStore(new Answers()).overdueChecker();
-    ServerRpc answers = new Answers();
+    OverdueChecker overdueChecker = new CatalogScheduleStore(new FakeServerRpc()).overdueChecker();
+    ServerRpc answers = new FakeServerRpc();
     return overdueChecker
         .findOverdue(
             VOL0,
@@ -213,7 +213,7 @@ class LateVolumeGaugeTest {
     schedules.add(hourly("VerifyRestore", false, ago(10)));
     assertThat(notified()).singleElement().asString().contains("there is none yet");
     ledger.add(
-        Brief.operationReport(
+        RecordFixtures.operationReport(
             "r1/verify",
             OperationKind.VERIFY,
             "vol0",

@@ -59,7 +59,7 @@ class LoggedRunsIT {
   @Test
   void aSnapshotRunWaitsUntilAnArchiveHasTheSnapshot() throws Exception {
     SnapshotWorkflow.Result result =
-        group.completed(snapshot(null, null), SnapshotWorkflow.Result.class);
+        group.expectResult(snapshot(null, null), SnapshotWorkflow.Result.class);
     Point point = group.servers.points("log0").getLast();
     assertThat(result)
         .isEqualTo(
@@ -73,14 +73,14 @@ class LoggedRunsIT {
   @Test
   void aSnapshotNeedsNeitherReservationNorCatalog() throws Exception {
     group.servers.stop("c0");
-    group.completed(snapshot(null, null), SnapshotWorkflow.Result.class);
+    group.expectResult(snapshot(null, null), SnapshotWorkflow.Result.class);
     assertThat(group.servers.journal()).noneMatch(call -> call.startsWith("c0 "));
   }
 
   @Test
   void aCallerThatDoesNotWaitIsToldThatNoArchiveHasTheSnapshotYet() throws Exception {
     SnapshotWorkflow.Result result =
-        group.completed(snapshot(false, null), SnapshotWorkflow.Result.class);
+        group.expectResult(snapshot(false, null), SnapshotWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(4);
     assertThat(result.restorable()).isFalse();
     assertThat(result.archive()).isNull();
@@ -90,12 +90,12 @@ class LoggedRunsIT {
   /** Rule H7: separate runs do the replications, and the backup does not wait for them. */
   @Test
   void aBackupIsFollowedByReplicationsToTheReplicas() throws Exception {
-    group.completed(
+    group.expectResult(
         new ReplicateWorkflow.Input("log0", "a1", null, null, null),
         ReplicateWorkflow.Result.class);
     RunKey first = group.runs.find("replicate/log0/a1");
     group.servers.stop("a1");
-    group.completed(
+    group.expectResult(
         new FullBackupWorkflow.Input("log0", null, null), FullBackupWorkflow.Result.class);
     RunKey second = group.runs.find("replicate/log0/a1");
     assertThat(second).isNotEqualTo(first);
@@ -121,15 +121,15 @@ class LoggedRunsIT {
   @Test
   void eachRequestCreatesItsOwnSnapshot() throws Exception {
     group.servers.stop("a0");
-    StartResult first = group.begin(snapshot(null, "r1"));
+    StartResult first = group.startRun(snapshot(null, "r1"));
     group.until(() -> waitsForTheArchive(first));
-    StartResult second = group.begin(snapshot(null, "r2"));
+    StartResult second = group.startRun(snapshot(null, "r2"));
     assertThat(second.mode()).isEqualTo(StartResult.Mode.STARTED);
-    assertThat(group.begin(snapshot(null, "r1")).mode()).isEqualTo(StartResult.Mode.ATTACHED);
+    assertThat(group.startRun(snapshot(null, "r1")).mode()).isEqualTo(StartResult.Mode.ATTACHED);
     group.until(() -> waitsForTheArchive(second));
     group.servers.restart("a0");
-    assertThat(group.completed(first, SnapshotWorkflow.Result.class).gid()).isEqualTo(4);
-    assertThat(group.completed(second, SnapshotWorkflow.Result.class).gid()).isEqualTo(5);
+    assertThat(group.expectResult(first, SnapshotWorkflow.Result.class).gid()).isEqualTo(4);
+    assertThat(group.expectResult(second, SnapshotWorkflow.Result.class).gid()).isEqualTo(5);
   }
 
   private boolean waitsForTheArchive(StartResult started) {
@@ -140,13 +140,14 @@ class LoggedRunsIT {
   @Test
   void aRunWaitsForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
-    StartResult started = group.begin(snapshot(null, null));
+    StartResult started = group.startRun(snapshot(null, null));
     group.until(() -> !waits(started).isEmpty());
     assertThat(waits(started).getFirst().toString())
         .startsWith("AwaitPoint since 2026-11-21T08:00:")
         .contains("a0 at h:9: connection refused");
     group.servers.restart("a0");
-    assertThat(group.completed(started, SnapshotWorkflow.Result.class).archive()).isEqualTo("a0");
+    assertThat(group.expectResult(started, SnapshotWorkflow.Result.class).archive())
+        .isEqualTo("a0");
     assertThat(gids()).containsExactly(0L, 1L, 2L, 3L, 4L);
   }
 
@@ -160,16 +161,16 @@ class LoggedRunsIT {
 
   @Test
   void theWaitEndsIfTheVolumeIsCleared() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(snapshot(null, null));
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(snapshot(null, null));
     group.until(() -> group.servers.operations("s0").size() == 1);
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
           if (command instanceof Command.ListPoints) group.servers.forget("log0");
         },
         (_, _, _) -> {});
-    group.servers.resume();
-    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(started);
+    group.servers.resumeOperations();
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.awaitOutcome(started);
     assertThat(failed.error().code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 
@@ -178,25 +179,25 @@ class LoggedRunsIT {
    */
   @Test
   void aBackupFinishesWhenItIsRestorableAndNoLongerHoldsTheVolume() throws Exception {
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
-          if (command instanceof Command.ListPoints) group.servers.holdStill();
+          if (command instanceof Command.ListPoints) group.servers.pauseOperations();
         },
         (_, _, _) -> {});
-    StartResult started = group.begin(new FullBackupWorkflow.Input("log0", null, null));
+    StartResult started = group.startRun(new FullBackupWorkflow.Input("log0", null, null));
     group.until(() -> waitsForTheArchive(started));
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(gids()).doesNotContain(4L);
-    group.servers.undisturbed();
-    group.servers.resume();
-    assertThat(group.completed(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(4);
+    group.servers.clearCallHooks();
+    group.servers.resumeOperations();
+    assertThat(group.expectResult(started, FullBackupWorkflow.Result.class).gid()).isEqualTo(4);
     assertThat(gids()).contains(4L);
   }
 
   /** Rule X5: in this many passes, the log is discarded after the image has been sent. */
   private StartResult backUpLosing(int times) throws Exception {
     AtomicInteger passes = new AtomicInteger();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, server, command) -> {
           if (server.equals("s0") && command instanceof Command.StartOperation)
             group.servers.beginSession("log0", passes.incrementAndGet(), 4);
@@ -204,13 +205,13 @@ class LoggedRunsIT {
             group.servers.loseLog("log0", Instant.EPOCH);
         },
         (_, _, _) -> {});
-    return group.begin(new FullBackupWorkflow.Input("log0", null, null));
+    return group.startRun(new FullBackupWorkflow.Input("log0", null, null));
   }
 
   /** Rule X5. */
   @Test
   void aBackupRestartsIfItsLogIsDiscardedBeforeTheArchiveHasIt() throws Exception {
-    group.completed(backUpLosing(2), FullBackupWorkflow.Result.class);
+    group.expectResult(backUpLosing(2), FullBackupWorkflow.Result.class);
     assertThat(group.servers.operations("s0")).hasSize(3);
     assertThat(gids()).contains(4L);
     assertThat(group.servers.isSteady()).isTrue();
@@ -218,7 +219,7 @@ class LoggedRunsIT {
 
   @Test
   void aBackupWhoseLogIsDiscardedEveryTimeFailsAndSaysSo() throws Exception {
-    RunOutcome.Failed failed = (RunOutcome.Failed) group.end(backUpLosing(9));
+    RunOutcome.Failed failed = (RunOutcome.Failed) group.awaitOutcome(backUpLosing(9));
     assertThat(failed.error().code()).isEqualTo(ErrorCode.NEVER_RESTORABLE);
     assertThat(failed.error().next()).isEqualTo("backstay backup full log0");
     assertThat(group.servers.operations("s0")).hasSize(3);
@@ -228,14 +229,14 @@ class LoggedRunsIT {
   @Test
   void aSnapshotInsideAClosedGapAdvisesAnotherSnapshot() throws Exception {
     AtomicBoolean closed = new AtomicBoolean();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
           if (command instanceof Command.ListPoints && !closed.getAndSet(true))
             group.servers.closeGap("log0");
         },
         (_, _, _) -> {});
 
-    ErrorInfo error = group.refused(snapshot(null, null));
+    ErrorInfo error = group.expectError(snapshot(null, null));
     assertThat(error.code()).isEqualTo(ErrorCode.NEVER_RESTORABLE);
     assertThat(error.next()).isEqualTo("backstay snapshot take log0");
   }
@@ -248,14 +249,14 @@ class LoggedRunsIT {
             .attempted("take a snapshot of log0")
             .next("backstay backup full log0");
     group.servers.refuse((_, command) -> command instanceof Command.StartOperation, given);
-    assertThat(group.refused(snapshot(null, null))).isEqualTo(given);
+    assertThat(group.expectError(snapshot(null, null))).isEqualTo(given);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   /** Rule L10. */
   @Test
   void aPlainVolumeHasNoLogForASnapshot() throws Exception {
-    assertThat(group.refused(new SnapshotWorkflow.Input("vol0", null, null, null)).code())
+    assertThat(group.expectError(new SnapshotWorkflow.Input("vol0", null, null, null)).code())
         .isEqualTo(ErrorCode.NEEDS_LOG);
     assertThat(group.servers.journal()).noneMatch(call -> call.endsWith(" StartOperation"));
     assertThat(group.servers.isSteady()).isTrue();
@@ -263,7 +264,7 @@ class LoggedRunsIT {
 
   @Test
   void anApplyMakesAPointTheOldest() throws Exception {
-    assertThat(group.completed(apply(2L, null, null), ApplyWorkflow.Result.class))
+    assertThat(group.expectResult(apply(2L, null, null), ApplyWorkflow.Result.class))
         .isEqualTo(new ApplyWorkflow.Result("log0", 2, "a0", 2, 2, 2 << 20, 1.5));
     assertThat(gids()).containsExactly(2L, 3L);
     assertThat(group.servers.isSteady()).isTrue();
@@ -273,15 +274,15 @@ class LoggedRunsIT {
   @Test
   void anApplyMayNameATimeAndIsStrictAboutIt() throws Exception {
     Instant of2 = group.servers.points("log0").get(2).time();
-    assertThat(group.refused(apply(null, of2.minusSeconds(5), null)).code())
+    assertThat(group.expectError(apply(null, of2.minusSeconds(5), null)).code())
         .isEqualTo(ErrorCode.POINT_NOT_FOUND);
-    assertThat(group.completed(apply(null, of2, null), ApplyWorkflow.Result.class).gid())
+    assertThat(group.expectResult(apply(null, of2, null), ApplyWorkflow.Result.class).gid())
         .isEqualTo(2);
   }
 
   @Test
   void aMergeKeepsItsEndsAndTheSnapshotsBetweenThem() throws Exception {
-    assertThat(group.completed(merge(0, 3), MergeWorkflow.Result.class))
+    assertThat(group.expectResult(merge(0, 3), MergeWorkflow.Result.class))
         .isEqualTo(new MergeWorkflow.Result("log0", 0, 3, "a0", 2, 1, 2 << 20, 1 << 20, 1, 1.5));
     assertThat(gids()).containsExactly(0L, 1L, 3L);
     assertThat(group.servers.isSteady()).isTrue();
@@ -289,8 +290,8 @@ class LoggedRunsIT {
 
   @Test
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
-    assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
-    assertThat(group.refused(new MergeWorkflow.Input("log0", 0L, 3L, "a7")).code())
+    assertThat(group.expectError(apply(2L, null, "a7")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
+    assertThat(group.expectError(new MergeWorkflow.Input("log0", 0L, 3L, "a7")).code())
         .isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -298,15 +299,15 @@ class LoggedRunsIT {
   /** Rule K2. */
   @Test
   void anApplyAndAMergeExcludeEachOther() throws Exception {
-    group.servers.holdStill();
-    StartResult first = group.begin(apply(2L, null, null));
+    group.servers.pauseOperations();
+    StartResult first = group.startRun(apply(2L, null, null));
     group.until(() -> group.servers.operations("a0").containsValue(State.RUNNING));
-    RunOutcome.Failed refused = (RunOutcome.Failed) group.end(group.begin(merge(0, 3)));
+    RunOutcome.Failed refused = (RunOutcome.Failed) group.awaitOutcome(group.startRun(merge(0, 3)));
     assertThat(refused.error().code()).isEqualTo(ErrorCode.ALREADY_RUNNING);
     assertThat(refused.holder().map(holder -> holder.workflowId()))
         .isEqualTo(Optional.of("apply/log0"));
-    group.servers.resume();
-    group.completed(first, ApplyWorkflow.Result.class);
+    group.servers.resumeOperations();
+    group.expectResult(first, ApplyWorkflow.Result.class);
   }
 
   /** Rule X10: the archive refuses to delete a held point, and the run ends with this refusal. */
@@ -315,8 +316,8 @@ class LoggedRunsIT {
     group.servers.refuse(
         (server, command) -> server.equals("a0") && command instanceof Command.StartOperation,
         ErrorInfo.of(ErrorCode.HELD, "gid 1 is held"));
-    assertThat(group.refused(apply(2L, null, null)).code()).isEqualTo(ErrorCode.HELD);
-    assertThat(group.refused(merge(0, 3)).code()).isEqualTo(ErrorCode.HELD);
+    assertThat(group.expectError(apply(2L, null, null)).code()).isEqualTo(ErrorCode.HELD);
+    assertThat(group.expectError(merge(0, 3)).code()).isEqualTo(ErrorCode.HELD);
     assertThat(gids()).hasSize(4);
     assertThat(group.servers.isSteady()).isTrue();
   }

@@ -18,7 +18,7 @@ class ManyVolumesIT {
       // This is the shortest run: a snapshot of a plain volume is refused immediately.
       var all = new ForEachVolumeWorkflow.Input("*", "Snapshot", null);
 
-      ErrorInfo error = group.refused(all);
+      ErrorInfo error = group.expectError(all);
 
       assertThat(error.message()).isEqualTo("300 of 300 failed");
       for (String part : new String[] {"", "/part-2"})

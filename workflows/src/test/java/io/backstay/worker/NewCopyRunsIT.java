@@ -10,7 +10,7 @@ import io.backstay.model.Work;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
 import io.backstay.seam.WakeSignal;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Command;
 import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.wire.ReplicaRepairInfo.Reason;
@@ -37,7 +37,7 @@ class NewCopyRunsIT {
   @AutoClose private final TestGroup group = TestGroup.start();
 
   /** The worker's own clock, on which the runs end now. */
-  private final ManualTime clock = new ManualTime(Env.system().now(), 1);
+  private final ManualEnv clock = new ManualEnv(Env.system().now(), 1);
 
   private NewCopyScheduler repair = newWorker();
 
@@ -65,7 +65,7 @@ class NewCopyRunsIT {
   }
 
   private NewCopiesWorkflow.Result repairNow() throws Exception {
-    return group.completed(
+    return group.expectResult(
         group.runs.start(new NewCopiesWorkflow.Input(null, null)), NewCopiesWorkflow.Result.class);
   }
 
@@ -101,17 +101,17 @@ class NewCopyRunsIT {
     assertThat(record("vol0").allArchives()).containsExactly("a0", "a1", "a3");
     assertThat(group.servers.isSteady()).isTrue();
 
-    group.completed(
+    group.expectResult(
         group.runs.start(new DrainWorkflow.Input("a0", null, true)), DrainWorkflow.Result.class);
     assertThat(record("log0").allArchives()).containsExactlyInAnyOrder("a1", "a2");
     assertThat(record("log0").substitutes()).isEmpty();
   }
 
   @Test
-  void aCopyThatWasTerminatedBeforeTheStorageServerWasToldIsCompleted() throws Exception {
+  void aCopyThatWasTerminatedBeforeTheStorageServerWasNotifiedIsCompleted() throws Exception {
     group.servers.stop("a1");
     AtomicBoolean once = new AtomicBoolean();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, _) -> {},
         (_, _, _) -> {
           if (record("log0").archives().contains("a2") && once.compareAndSet(false, true))
@@ -131,7 +131,7 @@ class NewCopyRunsIT {
   void aQueuedCopyIsNotMadeIfTheArchiveHasReturned() throws Exception {
     var queued = new NewCopyWorkflow.Input("vol0", "a0", "a2", true);
 
-    assertThat(group.completed(group.runs.start(queued), NewCopyWorkflow.Result.class).copied())
+    assertThat(group.expectResult(group.runs.start(queued), NewCopyWorkflow.Result.class).copied())
         .isFalse();
     assertThat(record("vol0").allArchives()).containsExactly("a0", "a1");
   }
@@ -161,7 +161,7 @@ class NewCopyRunsIT {
   }
 
   @Test
-  void onlyAnOperatorRepairsWhileMostArchivesAreAway() throws Exception {
+  void onlyAnOperatorRepairsWhileMostArchivesAreUnreachable() throws Exception {
     optIn("*", HOUR);
     pollAfter(Duration.ZERO);
     List.of("a1", "a2", "a3").forEach(group.servers::stop);
@@ -190,7 +190,7 @@ class NewCopyRunsIT {
     assertThat(paused.waiting().getFirst().why()).contains("it is stopped");
     assertThat(group.runs.find(AUTOMATIC)).isEqualTo(first);
 
-    group.servers.undisturbed();
+    group.servers.clearCallHooks();
     pollAfter(HOUR);
     awaitAutomaticRun();
     assertThat(pollAfter(Duration.ZERO).completed()).isEqualTo(2);
@@ -198,7 +198,7 @@ class NewCopyRunsIT {
   }
 
   @Test
-  void aBackupThatWaitsForALostHostGivesWay() throws Exception {
+  void aBackupThatWaitsForALostHostYields() throws Exception {
     group.servers.stop("a0");
     group.servers.stop("s0");
     StartResult backup = group.runs.start(new HashBackupWorkflow.Input("log0", null, null));

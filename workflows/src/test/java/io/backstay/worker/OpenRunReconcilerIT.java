@@ -25,7 +25,7 @@ class OpenRunReconcilerIT {
       new FullBackupWorkflow.Input("vol0", null, null);
 
   private final TestWorkflowEnvironment temporal = TestGroup.newTemporal();
-  private final TestGroup group = TestGroup.beside(temporal, "first");
+  private final TestGroup group = TestGroup.inNamespace(temporal, "first");
   private final TestGroup emptied = group.inEmptyTemporal();
 
   @AfterEach
@@ -37,9 +37,9 @@ class OpenRunReconcilerIT {
 
   /** Starts a run, and kills its worker while the run's operation is under way. */
   private StartResult lose(RunInput<?> input, String server) throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     TestGroup.TestWorker worker = group.startRecordingWorker();
-    StartResult started = group.begin(input);
+    StartResult started = group.startRun(input);
     group.until(
         () -> !group.servers.operations(server).isEmpty() && !group.servers.openRuns().isEmpty());
     if (input instanceof RestoreWorkflow.Input)
@@ -49,7 +49,7 @@ class OpenRunReconcilerIT {
   }
 
   private StartResult listedWithoutWorker() throws Exception {
-    StartResult started = group.begin(BACKUP);
+    StartResult started = group.startRun(BACKUP);
     group.runs.recordInCatalog(started.run(), group.servers);
     return started;
   }
@@ -72,7 +72,7 @@ class OpenRunReconcilerIT {
 
     emptied.openRuns().reconcile();
     emptied.startRecordingWorker();
-    group.servers.resume();
+    group.servers.resumeOperations();
 
     assertThat(emptied.awaitRestarted(lost))
         .isInstanceOfSatisfying(
@@ -139,11 +139,11 @@ class OpenRunReconcilerIT {
   }
 
   @Test
-  void runsThatStartedWhileTheCatalogWasAwayAreRecordedLater() throws Exception {
+  void runsThatStartedWhileTheCatalogWasUnreachableAreRecordedLater() throws Exception {
     RunTrackingInterceptor keeper = new RunTrackingInterceptor(group.openRuns(), group.time);
     keeper.poll();
     group.servers.stop("c0");
-    StartResult started = group.begin(BACKUP);
+    StartResult started = group.startRun(BACKUP);
     assertThatThrownBy(keeper::poll).isInstanceOf(UnreachableException.class);
     group.servers.restart("c0");
 
@@ -157,13 +157,13 @@ class OpenRunReconcilerIT {
   @Test
   void onlyReservationsOfRunsThatNobodyKnowsAreReleased() throws Exception {
     StartResult listed = listedWithoutWorker();
-    StartResult unlisted = emptied.begin(new FullBackupWorkflow.Input("log0", null, null));
+    StartResult unlisted = emptied.startRun(new FullBackupWorkflow.Input("log0", null, null));
     Reservation ofListed = reservation("vol0", listed.run().workflowId(), listed.run().runId());
     Reservation ofUnlisted =
         reservation("log0", unlisted.run().workflowId(), unlisted.run().runId());
-    group.servers.reserved(ofListed);
-    group.servers.reserved(ofUnlisted);
-    group.servers.reserved(reservation("vol9", "full-backup/vol9", "a-lost-child"));
+    group.servers.addReservation(ofListed);
+    group.servers.addReservation(ofUnlisted);
+    group.servers.addReservation(reservation("vol9", "full-backup/vol9", "a-lost-child"));
 
     emptied.openRuns().releaseOrphans();
 

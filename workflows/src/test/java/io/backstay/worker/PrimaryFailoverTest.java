@@ -3,7 +3,7 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 /** Rule R6: backups continue while the primary archive is down. */
 class PrimaryFailoverTest {
   private final TestGroup group = TestGroup.start();
-  private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv clock = new ManualEnv(Instant.EPOCH, 1);
   private final PrimaryFailover failover =
       new PrimaryFailover(group.servers, PrimaryFailover.workflowsOf(group.runs), clock);
   private final HashBackupWorkflow.Input backup = new HashBackupWorkflow.Input("vol0", null, null);
@@ -24,7 +24,7 @@ class PrimaryFailoverTest {
   @BeforeEach
   void replicate() throws Exception {
     group.servers.addArchive("a1");
-    group.completed(
+    group.expectResult(
         new ReplicateWorkflow.Input("vol0", "a1", null, null, null),
         ReplicateWorkflow.Result.class);
     failover.check();
@@ -68,10 +68,10 @@ class PrimaryFailoverTest {
     group.runs.start(backup);
     group.until(() -> !group.servers.reservations().isEmpty());
     checkAfter(PrimaryFailover.FAILOVER_AFTER);
-    group.end(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId());
-    assertThat(group.end(backup.workflowId())).isInstanceOf(RunOutcome.Completed.class);
+    group.awaitOutcome(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId());
+    assertThat(group.awaitOutcome(backup.workflowId())).isInstanceOf(RunOutcome.Completed.class);
     group.servers.restart("a0");
-    assertThat(group.end("replicate/vol0/a0")).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome("replicate/vol0/a0")).isInstanceOf(RunOutcome.Completed.class);
     checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
 
     group.until(() -> record().primary().equals("a0"));

@@ -46,13 +46,13 @@ class RealTemporalIT {
 
   @TempDir private static Path directory;
   private static TemporalProcess temporal;
-  private static GroupAtRealTemporal shared;
+  private static RealTemporalGroup shared;
 
   @BeforeAll
   static void start() throws Exception {
     Path binary = Prerequisites.requireTemporal();
     temporal = TemporalProcess.start(binary, directory);
-    shared = GroupAtRealTemporal.start(temporal, "shared");
+    shared = RealTemporalGroup.start(temporal, "shared");
   }
 
   @AfterAll
@@ -61,11 +61,11 @@ class RealTemporalIT {
     if (temporal != null) temporal.close();
   }
 
-  private static TemporalProcess.Said temporal(String namespace, String... arguments)
+  private static TemporalProcess.CommandResult temporal(String namespace, String... arguments)
       throws Exception {
-    TemporalProcess.Said said = temporal.command(namespace, arguments);
-    assertThat(said.code()).as(said.text()).isZero();
-    return said;
+    TemporalProcess.CommandResult result = temporal.command(namespace, arguments);
+    assertThat(result.code()).as(result.text()).isZero();
+    return result;
   }
 
   /** Starts a run with the temporal command line and waits for it to finish. */
@@ -108,7 +108,7 @@ class RealTemporalIT {
   /** Rule N10. */
   @Test
   void nothingStartsOnATemporalServerThatTheGroupHasLeft() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "leaving")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "leaving")) {
       group.runs.leaveNamespace(group.servers);
       assertThatThrownBy(() -> group.runs.start(INPUT))
           .isInstanceOf(BackstayException.class)
@@ -123,7 +123,7 @@ class RealTemporalIT {
   @Test
   void aCheckSaysWhatATemporalServerLacks() {
     Path authority = Path.of("ca.crt");
-    try (GroupAtRealTemporal _ = GroupAtRealTemporal.start(temporal, "checked");
+    try (RealTemporalGroup _ = RealTemporalGroup.start(temporal, "checked");
         TemporalValidator check =
             new TemporalValidator(temporal.access(), "checked", "checked", authority);
         TemporalValidator other =
@@ -141,8 +141,8 @@ class RealTemporalIT {
   void theOperatorsOfATemporalServerCannotReadEncryptedPayloads() throws Exception {
     TemporalClientConfig access =
         temporal.access().withPayloadKey(new PayloadKey(PayloadKey.deriveSecret(KEY)));
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(access, "encrypted");
-        GroupAtRealTemporal without = new GroupAtRealTemporal(temporal, "encrypted")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(access, "encrypted");
+        RealTemporalGroup without = new RealTemporalGroup(temporal, "encrypted")) {
       RunKey done = group.runs.start(INPUT).run();
       assertThat(
               ((RunOutcome.Completed) group.await(done))
@@ -224,13 +224,13 @@ class RealTemporalIT {
    */
   @Test
   void aFailedRunThatIsResetAfterItsCauseWasRemovedCompletes() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repeated")) {
-      group.servers.holdStill();
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "repeated")) {
+      group.servers.pauseOperations();
       StartResult first = group.runs.start(INPUT);
       group.until(() -> group.servers.operations("s0").size() == 1);
       group.servers.refuseOperations(ErrorInfo.of(ErrorCode.SOURCE_TOO_SMALL, "the disk is gone"));
       assertThat(group.await(first.run())).isInstanceOf(RunOutcome.Failed.class);
-      group.servers.resume();
+      group.servers.resumeOperations();
       temporal(
           "repeated",
           "workflow",
@@ -249,8 +249,8 @@ class RealTemporalIT {
   /** Otherwise two groups would execute each other's runs (rule F6). */
   @Test
   void aNamespaceBelongsToOneGroup() throws Exception {
-    try (GroupAtRealTemporal owner = GroupAtRealTemporal.start(temporal, "owned");
-        GroupAtRealTemporal other = new GroupAtRealTemporal(temporal, "owned", "g2")) {
+    try (RealTemporalGroup owner = RealTemporalGroup.start(temporal, "owned");
+        RealTemporalGroup other = new RealTemporalGroup(temporal, "owned", "g2")) {
       other.startWorker();
       other.until(() -> other.worker().error().orElse("").contains("belongs to another"));
       assertThatThrownBy(() -> other.runs.start(INPUT))
@@ -282,8 +282,8 @@ class RealTemporalIT {
   @CsvSource({"child-runs, 1", "child-starts, 0"})
   void cancellingAMultiVolumeRunStopsItsChildren(String namespace, int operations)
       throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, namespace)) {
-      group.servers.holdStill();
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, namespace)) {
+      group.servers.pauseOperations();
       RunKey run =
           group.runs.start(new ForEachVolumeWorkflow.Input("vol*", "FullBackup", null)).run();
       group.until(() -> group.servers.operations("s0").size() >= operations);
@@ -291,7 +291,7 @@ class RealTemporalIT {
       assertThat(group.await(run)).isInstanceOf(RunOutcome.Cancelled.class);
       assertThat(group.servers.operations("s0").values()).doesNotContain(State.RUNNING);
       assertThat(group.servers.isSteady()).isTrue();
-      group.servers.resume();
+      group.servers.resumeOperations();
       assertThat(group.await(group.runs.start(INPUT).run()))
           .isInstanceOf(RunOutcome.Completed.class);
     }
@@ -299,10 +299,10 @@ class RealTemporalIT {
 
   @Test
   void aCancelledDrainEndsOnlyAfterItsChildrenHaveStopped() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "drain")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "drain")) {
       group.servers.protectLogged("log0", 4);
       group.servers.addArchive("a1");
-      group.servers.holdStill();
+      group.servers.pauseOperations();
       RunKey run = group.runs.start(Scenario.DRAIN.input()).run();
       group.until(() ->
           group.servers.journal().stream().anyMatch(call -> call.endsWith(" StartOperation")));
@@ -320,26 +320,26 @@ class RealTemporalIT {
   /** The test server does not tell a parent that its child was terminated. */
   @Test
   @Tag("kill")
-  void aNewCopyOnAnArchiveThatIsLostTooGivesWayToAnother() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repair")) {
+  void aNewCopyOnAnArchiveThatIsLostTooYieldsToAnother() throws Exception {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "repair")) {
       List.of("a1", "a2", "a3").forEach(group.servers::addArchive);
       group.servers.protect(group.servers.recordAt("c0", "vol0").orElseThrow().withReplica("a1"));
       group.servers.stop("a1");
-      group.servers.holdStill();
+      group.servers.pauseOperations();
       var all = new NewCopiesWorkflow.Input(null, null);
       RunKey first = group.runs.start(all).run();
       group.until(
           () -> group.worker().newCopies().filter(info -> !info.inFlight().isEmpty()).isPresent());
 
       group.servers.stop("a2");
-      group.time.jump(NewCopyScheduler.STALLED_AFTER);
+      group.time.advance(NewCopyScheduler.STALLED_AFTER);
 
       assertThat(
               ((RunOutcome.Completed) group.await(first))
                   .resultAs(NewCopiesWorkflow.Result.class)
                   .failed())
           .containsOnlyKeys("vol0");
-      group.servers.resume();
+      group.servers.resumeOperations();
       group.await(group.runs.start(all).run());
       assertThat(group.servers.recordAt("c0", "vol0").orElseThrow().substitutes())
           .containsExactly("a2", "a3");
@@ -351,7 +351,7 @@ class RealTemporalIT {
   void aWorkerWaitsForTemporalToStart(@TempDir Path own) throws Exception {
     try (TemporalProcess mine = TemporalProcess.start(Prerequisites.requireTemporal(), own)) {
       mine.kill();
-      try (GroupAtRealTemporal group = new GroupAtRealTemporal(mine, "early")) {
+      try (RealTemporalGroup group = new RealTemporalGroup(mine, "early")) {
         group.startWorker();
         group.until(() -> group.worker().error().orElse("").contains("UNAVAILABLE"));
         mine.start();
@@ -388,7 +388,7 @@ class RealTemporalIT {
     assertThat(temporal("shared", "operator", "namespace", "describe", "-n", "shared").text())
         .contains("720h0m0s");
     temporal("short", "operator", "namespace", "create", "-n", "short", "--retention", "24h");
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "short")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "short")) {
       assertThat(group.worker().isSearchable()).isTrue();
       assertThat(temporal("short", "operator", "namespace", "describe", "-n", "short").text())
           .contains("720h0m0s");
@@ -403,7 +403,7 @@ class RealTemporalIT {
       temporal(
           "full", "operator", "search-attribute", "create", "--name", "K" + i, "--type", "Keyword");
     }
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "full")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "full")) {
       assertThat(group.worker().isSearchable()).isFalse();
       assertThat(group.await(group.runs.start(INPUT).run()))
           .isInstanceOf(RunOutcome.Completed.class);
@@ -415,7 +415,7 @@ class RealTemporalIT {
   /** Rule F3, for a refused run that a schedule started. */
   @Test
   void aRunIsFoundByItsVolumeWhateverItsIdAndOutcome() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "refused")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "refused")) {
       temporal(
           "refused",
           "workflow",
@@ -433,7 +433,7 @@ class RealTemporalIT {
     }
   }
 
-  private static List<RunListEntry> ended(GroupAtRealTemporal group, String volume) {
+  private static List<RunListEntry> ended(RealTemporalGroup group, String volume) {
     try {
       return group.runs.list(Optional.of(volume), TemporalRunClient.ListFilter.ALL, 10).stream()
           .filter(row -> row.state() == RunListEntry.State.FAILED)
@@ -446,7 +446,7 @@ class RealTemporalIT {
   /** Rule F3. */
   @Test
   void aRunThatNobodyPollsIsFlagged() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "nobody")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "nobody")) {
       temporal(
           "nobody",
           "workflow",
@@ -466,7 +466,7 @@ class RealTemporalIT {
     }
   }
 
-  private static List<RunListEntry> rows(GroupAtRealTemporal group) {
+  private static List<RunListEntry> rows(RealTemporalGroup group) {
     try {
       return group.runs.list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, 10);
     } catch (UnreachableException e) {
@@ -477,7 +477,7 @@ class RealTemporalIT {
   /** Rule K4. */
   @Test
   void theTemporalCommandLineShowsWhatARunWaitsFor() throws Exception {
-    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "waiting")) {
+    try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "waiting")) {
       group.servers.refuse(
           (server, _) -> server.equals("s0"), ErrorInfo.of(ErrorCode.NO_SPACE, "a0 is full"));
       group.runs.start(INPUT);
@@ -488,7 +488,7 @@ class RealTemporalIT {
     }
   }
 
-  private static List<RunDescription.RetryingActivity> waiting(GroupAtRealTemporal group) {
+  private static List<RunDescription.RetryingActivity> waiting(RealTemporalGroup group) {
     try {
       return group.runs.describe(RUN).waiting();
     } catch (UnreachableException | BackstayException e) {

@@ -34,7 +34,7 @@ class RecoverDqliteRunsIT {
 
   @BeforeEach
   void makeNodes() {
-    nodes = DqliteDirectories.in(directory.resolve("nodes"));
+    nodes = DqliteDirectories.create(directory.resolve("nodes"));
   }
 
   @AfterEach
@@ -47,21 +47,22 @@ class RecoverDqliteRunsIT {
   }
 
   private void approve() throws Exception {
-    recoveries.approve(group.question("lxd"));
+    recoveries.approve(group.awaitApprovalRequest("lxd"));
   }
 
   @Test
   void theDirectoriesAreExchangedWhenAnOperatorApproves() throws Exception {
     StartResult run = begin();
-    RecoverWorkflow.ApprovalRequest approvalRequest = group.question("lxd");
+    RecoverWorkflow.ApprovalRequest approvalRequest = group.awaitApprovalRequest("lxd");
     assertThat(approvalRequest.finding()).contains("2 of 3 nodes", "127.0.0.1:19002", "index 1024");
     assertThat(approvalRequest.loses()).startsWith("nothing: the old directories are kept");
     assertThat(nodes.ends()).isEqualTo(AS_BEFORE);
     assertThat(recoveries.listOpen()).hasSize(1);
     approve();
-    RecoverDqliteWorkflow.Result result = group.completed(run, RecoverDqliteWorkflow.Result.class);
+    RecoverDqliteWorkflow.Result result =
+        group.expectResult(run, RecoverDqliteWorkflow.Result.class);
     assertThat(nodes.ends()).isEqualTo(RECOVERED);
-    assertThat(group.servers.withdrawn()).as("rule U2").containsExactly("lxd");
+    assertThat(group.servers.withdrawnClusters()).as("rule U2").containsExactly("lxd");
     assertThat(result.complete()).isTrue();
     assertThat(result.nodes())
         .allSatisfy(node -> assertThat(Path.of(node.old())).isNotEmptyDirectory());
@@ -70,8 +71,8 @@ class RecoverDqliteRunsIT {
   @Test
   void refusingChangesNothing() throws Exception {
     StartResult run = begin();
-    recoveries.reject(group.question("lxd"));
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
+    recoveries.reject(group.awaitApprovalRequest("lxd"));
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Failed.class);
     assertUnchanged();
   }
 
@@ -83,9 +84,9 @@ class RecoverDqliteRunsIT {
   @Test
   void cancellingChangesNothing() throws Exception {
     StartResult run = begin();
-    group.question("lxd");
+    group.awaitApprovalRequest("lxd");
     group.cancel("recover/lxd");
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Cancelled.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Cancelled.class);
     assertUnchanged();
   }
 
@@ -93,10 +94,10 @@ class RecoverDqliteRunsIT {
   @Test
   void allNodesKeepTheirDirectoriesIfOneHasRunMeanwhile() throws Exception {
     StartResult run = begin();
-    group.question("lxd");
+    group.awaitApprovalRequest("lxd");
     Files.write(directory.resolve("nodes/two/metadata2"), new byte[32]);
     approve();
-    RunOutcome outcome = group.end(run);
+    RunOutcome outcome = group.awaitOutcome(run);
     assertThat(((RunOutcome.Failed) outcome).error().code()).isEqualTo(ErrorCode.VERSION_CONFLICT);
     assertUnchanged();
   }
@@ -105,12 +106,12 @@ class RecoverDqliteRunsIT {
   @Test
   void lostCallsAreRetried() throws Exception {
     Set<String> lost = ConcurrentHashMap.newKeySet();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, server, command) -> loseOnce(lost, "before " + server + command.getClass()),
         (_, server, command) -> loseOnce(lost, "after " + server + command.getClass()));
     StartResult run = begin();
     approve();
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Completed.class);
     assertThat(nodes.ends()).isEqualTo(RECOVERED);
   }
 
@@ -122,14 +123,14 @@ class RecoverDqliteRunsIT {
   @Test
   void allOldDirectoriesAreRenamedBeforeTheFirstNewOneIsInstalled() throws Exception {
     Set<List<String>> seen = ConcurrentHashMap.newKeySet();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
           if (command instanceof DqliteCommand.InstallDqlite) seen.add(nodes.names());
         },
         (_, _, _) -> {});
     StartResult run = begin();
     approve();
-    group.completed(run, RecoverDqliteWorkflow.Result.class);
+    group.expectResult(run, RecoverDqliteWorkflow.Result.class);
     assertThat(seen).hasSize(2).noneMatch(names -> names.contains("two"));
   }
 
@@ -140,7 +141,7 @@ class RecoverDqliteRunsIT {
   void theRunWaitsForAProgramThatWasStartedTooEarly() throws Exception {
     Path early = directory.resolve("nodes/one");
     Set<String> tries = ConcurrentHashMap.newKeySet();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (call, _, command) -> {
           if (!(command instanceof DqliteCommand.InstallDqlite)) return;
           tries.add("" + call);
@@ -154,14 +155,14 @@ class RecoverDqliteRunsIT {
         (_, _, _) -> {});
     StartResult run = begin();
     approve();
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Completed.class);
     assertThat(nodes.ends()).isEqualTo(RECOVERED);
   }
 
   @Test
   void aMissingDirectoryIsNamed() throws Exception {
     var wrong = new RecoverDqliteWorkflow.Input("lxd", List.of("n0:/nowhere/global"));
-    RunOutcome outcome = group.end(group.runs.start(wrong));
+    RunOutcome outcome = group.awaitOutcome(group.runs.start(wrong));
     assertThat(((RunOutcome.Failed) outcome).error().found()).contains("/nowhere/global");
   }
 }

@@ -44,7 +44,7 @@ class RecoverGroupRunsIT {
 
   private void overflow(String volume) {
     group.servers.protectLogged(volume, 4);
-    group.servers.giveUpLog(volume, 7, Instant.now());
+    group.servers.discardLog(volume, 7, Instant.now());
     var subject =
         new Problem.Subject(
             Optional.of(volume),
@@ -80,7 +80,7 @@ class RecoverGroupRunsIT {
   void theServersAreRepairedBeforeTheVolumes() throws Exception {
     overflow("log0");
 
-    Result result = group.completed(attend("backstay up"), Result.class);
+    Result result = group.expectResult(attend("backstay up"), Result.class);
 
     assertThat(result.steps()).hasSize(2).first().isEqualTo("backstay up");
     assertThat(result.recovered()).containsExactly("log0");
@@ -94,7 +94,7 @@ class RecoverGroupRunsIT {
     overflow("log1");
 
     Result result =
-        group.completed(group.startRaw("RecoverGroup", "from-the-ui", "{}"), Result.class);
+        group.expectResult(group.startRaw("RecoverGroup", "from-the-ui", "{}"), Result.class);
 
     assertThat(result.recovered()).containsExactly("log0", "log1");
     for (String volume : result.recovered()) {
@@ -104,7 +104,7 @@ class RecoverGroupRunsIT {
           .contains(
               volume
                   + ": "
-                  + group.completed(child, RecoverWorkflow.Result.class).lost().getFirst());
+                  + group.expectResult(child, RecoverWorkflow.Result.class).lost().getFirst());
     }
     assertThat(group.servers.points("log1")).hasSizeGreaterThan(4);
   }
@@ -113,7 +113,7 @@ class RecoverGroupRunsIT {
   void aServerThatTheCommandCouldNotStartIsReportedWithoutWaiting() throws Exception {
     problems.add(down("a1"));
 
-    assertThat(group.completed(attend(), Result.class).remaining())
+    assertThat(group.expectResult(attend(), Result.class).remaining())
         .containsExactly("a1: connection refused");
     assertThat(group.duration(ALL.workflowId()).toHours()).isZero();
   }
@@ -131,7 +131,7 @@ class RecoverGroupRunsIT {
           return List.copyOf(problems);
         };
 
-    assertThat(group.completed(ALL, Result.class).recovered()).containsExactly("log0");
+    assertThat(group.expectResult(ALL, Result.class).recovered()).containsExactly("log0");
   }
 
   @Test
@@ -145,7 +145,7 @@ class RecoverGroupRunsIT {
             Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log0")));
     group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
 
-    assertThat(group.completed(attend(), Result.class).needsOperator()).isFalse();
+    assertThat(group.expectResult(attend(), Result.class).needsOperator()).isFalse();
   }
 
   @Test
@@ -157,7 +157,7 @@ class RecoverGroupRunsIT {
             "refused",
             Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log9"))));
 
-    Result result = group.completed(attend(), Result.class);
+    Result result = group.expectResult(attend(), Result.class);
 
     assertThat(result.steps()).isEmpty();
     assertThat(result.warnings()).singleElement().asString().contains("log9");
@@ -173,7 +173,7 @@ class RecoverGroupRunsIT {
             "a disk has failed",
             Remedy.lossless(RemedyKind.REBUILD, new RemedyStep.StartRepair("a9"))));
 
-    Result result = group.completed(attend(), Result.class);
+    Result result = group.expectResult(attend(), Result.class);
 
     assertThat(result.recovered()).containsExactly("log0");
     assertThat(result.warnings())
@@ -199,7 +199,7 @@ class RecoverGroupRunsIT {
   @Test
   void theWebUiShowsWhichProcedureRunsAndWhy() throws Exception {
     overflow("log0");
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     attend();
     group.until(() -> group.servers.journal().contains("s0 StartOperation"));
 
@@ -212,13 +212,13 @@ class RecoverGroupRunsIT {
   @Test
   void aRecoveryThatIsAlreadyRunningIsAwaited() throws Exception {
     overflow("log0");
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     group.runs.start(new RecoverWorkflow.Input("log0", null));
     StartResult run = attend();
     group.until(() -> group.status(run).step().equals("waiting for recover/log0"));
 
-    group.servers.resume();
+    group.servers.resumeOperations();
 
-    assertThat(group.completed(run, Result.class).recovered()).containsExactly("log0");
+    assertThat(group.expectResult(run, Result.class).recovered()).containsExactly("log0");
   }
 }

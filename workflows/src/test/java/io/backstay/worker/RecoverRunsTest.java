@@ -38,7 +38,7 @@ class RecoverRunsTest {
   }
 
   private RecoverWorkflow.Result recover(String volume) throws Exception {
-    return group.completed(
+    return group.expectResult(
         group.runs.start(new RecoverWorkflow.Input(volume, "0s")), RecoverWorkflow.Result.class);
   }
 
@@ -53,7 +53,7 @@ class RecoverRunsTest {
 
   @Test
   void aHashBackupRestoresProtectionAfterALogOverflow() throws Exception {
-    group.servers.giveUpLog("log0", 7, Instant.now());
+    group.servers.discardLog("log0", 7, Instant.now());
     RecoverWorkflow.Result result = recover("log0");
     assertThat(result.steps())
         .singleElement()
@@ -65,7 +65,7 @@ class RecoverRunsTest {
   /** For example the hash backup that follows an in-place restore. */
   @Test
   void aGapThatAnotherRunHasJustClosedIsNotAFailure() throws Exception {
-    group.servers.giveUpLog("log0", 7, Instant.now());
+    group.servers.discardLog("log0", 7, Instant.now());
     group.servers.refuse(
         (_, command) -> {
           boolean isBackup =
@@ -81,10 +81,10 @@ class RecoverRunsTest {
   /** On a large volume, the hash backup after a restore is still running when the proof starts. */
   @Test
   void theProofIsRepeatedIfABackupWasStillClosingTheGap() throws Exception {
-    group.servers.giveUpLog("log0", 7, Instant.now());
+    group.servers.discardLog("log0", 7, Instant.now());
     AtomicInteger snapshots = new AtomicInteger();
     AtomicBoolean closed = new AtomicBoolean();
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
           if (command instanceof Command.StartOperation start
               && start.work() instanceof Work.Snapshot) snapshots.incrementAndGet();
@@ -119,7 +119,7 @@ class RecoverRunsTest {
     StartResult run = recoverLostSource();
     assertThat(group.servers.journal()).noneMatch(call -> call.contains("RestoreSource"));
     recoveries.reject(question());
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Failed.class);
   }
 
   private StartResult recoverLostSource() throws Exception {
@@ -160,7 +160,7 @@ class RecoverRunsTest {
         new RecoverWorkflow.ApprovalResponse("another", true));
     assertThat(question().id()).isEqualTo(id);
     recoveries.reject(question());
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Failed.class);
   }
 
   private static void assertRefused(WorkflowStub run, String reason, Object... answer) {
@@ -187,7 +187,9 @@ class RecoverRunsTest {
     group.until(() -> group.servers.journal().contains("a0 StartOperation"));
     group.until(this::isAsking);
     recoveries.approve(question());
-    assertThat(group.end(run)).as("it does not help").isInstanceOf(RunOutcome.Failed.class);
+    assertThat(group.awaitOutcome(run))
+        .as("it does not help")
+        .isInstanceOf(RunOutcome.Failed.class);
   }
 
   /** Newer writes may have returned with the disk, and the approval did not cover them. */
@@ -196,14 +198,15 @@ class RecoverRunsTest {
     StartResult run = recoverLostSource();
     group.servers.findSource("log0");
     recoveries.approve(question());
-    assertThat(group.completed(run, RecoverWorkflow.Result.class).steps()).isEmpty();
+    assertThat(group.expectResult(run, RecoverWorkflow.Result.class).steps()).isEmpty();
     assertThat(group.servers.journal()).noneMatch(call -> call.contains("s0 StartOperation"));
   }
 
   @Test
   void aRecoveryWithNoUsableCopySaysWhichServerIsNeeded() throws Exception {
     group.servers.stop("s0");
-    RunOutcome outcome = group.end(group.runs.start(new RecoverWorkflow.Input("log0", "0s")));
+    RunOutcome outcome =
+        group.awaitOutcome(group.runs.start(new RecoverWorkflow.Input("log0", "0s")));
     ErrorInfo error = ((RunOutcome.Failed) outcome).error();
     assertThat(error.found()).contains("s0 does not answer");
     assertThat(error.next()).contains("start s0");
@@ -214,7 +217,7 @@ class RecoverRunsTest {
   void theHistoryStaysShortHoweverLongARecoveryWaits() throws Exception {
     group.servers.stop("s0");
     StartResult run = group.runs.start(new RecoverWorkflow.Input("log0", "1h"));
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Failed.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Failed.class);
     assertThat(WorkflowExecutionHistory.fromJson(group.history("recover/log0")).getEvents())
         .hasSizeLessThan(200);
   }

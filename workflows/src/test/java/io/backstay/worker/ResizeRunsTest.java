@@ -25,11 +25,13 @@ class ResizeRunsTest {
   }
 
   private ResizeWorkflow.Result resize(long bytes) throws Exception {
-    return group.completed(new ResizeWorkflow.Input("vol0", bytes), ResizeWorkflow.Result.class);
+    return group.expectResult(new ResizeWorkflow.Input("vol0", bytes), ResizeWorkflow.Result.class);
   }
 
   private List<Long> sizes() {
-    return List.of("c0", "a0", "s0").stream().map(it -> group.servers.sizeAt(it, "vol0")).toList();
+    return List.of("c0", "a0", "s0").stream()
+        .map(server -> group.servers.sizeAt(server, "vol0"))
+        .toList();
   }
 
   /** Rule L9: the archive is resized first. */
@@ -55,9 +57,9 @@ class ResizeRunsTest {
 
   @Test
   void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
-    assertThat(group.refused(new ResizeWorkflow.Input("vol0", VOLUME_BYTES - 4096)).code())
+    assertThat(group.expectError(new ResizeWorkflow.Input("vol0", VOLUME_BYTES - 4096)).code())
         .isEqualTo(ErrorCode.WOULD_SHRINK);
-    ErrorInfo error = group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES + 4096));
+    ErrorInfo error = group.expectError(new ResizeWorkflow.Input("vol0", DEVICE_BYTES + 4096));
     assertThat(error.code()).isEqualTo(ErrorCode.TOO_SMALL);
     assertThat(error.next()).startsWith("enlarge the device");
     assertThat(sizes()).containsOnly(VOLUME_BYTES);
@@ -70,11 +72,11 @@ class ResizeRunsTest {
     group.servers.refuse(
         (server, command) -> server.equals("s0") && command instanceof Command.StartOperation,
         ErrorInfo.of(ErrorCode.WRONG_STATE, "stopped meanwhile"));
-    assertThat(group.refused(new ResizeWorkflow.Input("vol0", DEVICE_BYTES)).code())
+    assertThat(group.expectError(new ResizeWorkflow.Input("vol0", DEVICE_BYTES)).code())
         .isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(sizes()).containsExactly(DEVICE_BYTES, DEVICE_BYTES, VOLUME_BYTES);
     assertThat(group.servers.isSteady()).isTrue();
-    group.servers.undisturbed();
+    group.servers.clearCallHooks();
     resize(VOLUME_BYTES);
     assertThat(sizes()).containsOnly(VOLUME_BYTES);
     resize(DEVICE_BYTES);
@@ -87,11 +89,11 @@ class ResizeRunsTest {
     SourceIdentity file = new SourceIdentity("file 7 made at 8", "");
     group.servers.protect(
         group.servers.recordAt("c0", "vol0").orElseThrow().withSource(DEVICE, file));
-    group.completed(
+    group.expectResult(
         new HashBackupWorkflow.Input("vol0", null, null), HashBackupWorkflow.Result.class);
     assertThat(sizes()).containsOnly(DEVICE_BYTES);
     assertThat(group.servers.points("vol0")).hasSize(3);
-    group.completed(
+    group.expectResult(
         new HashBackupWorkflow.Input("vol0", null, null), HashBackupWorkflow.Result.class);
     assertThat(group.servers.journal())
         .filteredOn(call -> call.endsWith("VolumeRecord"))

@@ -38,7 +38,7 @@ class RestoreTest {
 
   @Test
   void theNewestPointIsRestoredByDefault() throws Exception {
-    RestoreWorkflow.Result result = group.completed(to("n0:/x"), RestoreWorkflow.Result.class);
+    RestoreWorkflow.Result result = group.expectResult(to("n0:/x"), RestoreWorkflow.Result.class);
     assertThat(result)
         .isEqualTo(
             new RestoreWorkflow.Result(
@@ -60,7 +60,7 @@ class RestoreTest {
 
   @Test
   void aPointIsHeldBeforeItIsReadAndReleasedAfterwards() throws Exception {
-    group.completed(of(0L, null, null), RestoreWorkflow.Result.class);
+    group.expectResult(of(0L, null, null), RestoreWorkflow.Result.class);
     List<String> calls =
         group.servers.journal().stream().filter(call -> !call.endsWith("WatchOperation")).toList();
     assertThat(calls)
@@ -71,7 +71,7 @@ class RestoreTest {
   /** The terminated restore reserved nothing, so only its run shows that it has ended (rule K2). */
   @Test
   void theNextRestoreCleansUpAfterATerminatedOne() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult first = group.runs.start(to("n0:/x"));
     group.until(() -> group.servers.operations("a0").size() == 1);
     group.terminate(first.run().workflowId());
@@ -79,8 +79,8 @@ class RestoreTest {
     group.until(() -> group.servers.operations("a0").size() == 2);
     assertThat(group.servers.operations("a0").values())
         .containsExactly(State.CANCELLED, State.RUNNING);
-    group.servers.resume();
-    group.completed(next, RestoreWorkflow.Result.class);
+    group.servers.resumeOperations();
+    group.expectResult(next, RestoreWorkflow.Result.class);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -88,10 +88,10 @@ class RestoreTest {
   @Test
   void aRestoreAndAVerificationWorkWithoutTheCatalog() throws Exception {
     group.servers.stop("c0");
-    assertThat(group.completed(to("n0:/x"), RestoreWorkflow.Result.class).gid()).isEqualTo(1);
+    assertThat(group.expectResult(to("n0:/x"), RestoreWorkflow.Result.class).gid()).isEqualTo(1);
     Instant time = group.servers.points("vol0").getFirst().time();
     assertThat(
-            group.completed(
+            group.expectResult(
                 new VerifyRestoreWorkflow.Input("vol0", 0L), VerifyRestoreWorkflow.Result.class))
         .isEqualTo(new VerifyRestoreWorkflow.Result("vol0", 0, 4 << 20, 1.5, time, null, null));
   }
@@ -99,7 +99,7 @@ class RestoreTest {
   @Test
   void aVerificationUsesTheNewestPointByDefault() throws Exception {
     VerifyRestoreWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new VerifyRestoreWorkflow.Input("vol0", null), VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
   }
@@ -110,14 +110,14 @@ class RestoreTest {
     group.servers.protectLogged("log0", 3);
     Instant quiet = group.servers.points("log0").get(1).time().plusSeconds(20);
     VerifyRestoreWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new VerifyRestoreWorkflow.Input("log0", null, quiet, null, null, null),
             VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isEqualTo(20);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
     ErrorInfo refused =
-        group.refused(
+        group.expectError(
             new VerifyRestoreWorkflow.Input("log0", null, quiet.plusSeconds(30), null, null, null));
     assertThat(refused.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(refused.found()).contains("before: gid 1 at").contains("after: gid 2 at");
@@ -136,13 +136,13 @@ class RestoreTest {
   /** Rule M4: the answer names the points next to an unreachable one. */
   @Test
   void anUnreachablePointIsRefusedWithItsNeighbours() throws Exception {
-    ErrorInfo byGid = group.refused(of(5L, null, null));
+    ErrorInfo byGid = group.expectError(of(5L, null, null));
     assertThat(byGid.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(byGid.found()).startsWith("before: gid 1 at 2026-").endsWith("; after: none");
-    ErrorInfo byTime = group.refused(of(null, Instant.parse("2026-11-21T09:30:00Z"), null));
+    ErrorInfo byTime = group.expectError(of(null, Instant.parse("2026-11-21T09:30:00Z"), null));
     assertThat(byTime.code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(byTime.next()).contains("--max-gap");
-    assertThat(group.refused(of(null, null, "before-upgrade")).code())
+    assertThat(group.expectError(of(null, null, "before-upgrade")).code())
         .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -161,7 +161,7 @@ class RestoreTest {
             null,
             null,
             null);
-    RestoreWorkflow.Result result = group.completed(input, RestoreWorkflow.Result.class);
+    RestoreWorkflow.Result result = group.expectResult(input, RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isBetween(5000.0, 5400.0);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.WITHIN_MAX_GAP);
@@ -174,7 +174,7 @@ class RestoreTest {
     Point second = group.servers.points("log0").get(1);
     Instant quiet = second.time().plus(MemoryServers.QUIET);
     RestoreWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new RestoreWorkflow.Input(
                 "log0", null, quiet, null, null, "n0:/x", null, null, null, null),
             RestoreWorkflow.Result.class);
@@ -185,7 +185,7 @@ class RestoreTest {
     RestoreWorkflow.Input later =
         new RestoreWorkflow.Input(
             "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null, null);
-    assertThat(group.refused(later).found())
+    assertThat(group.expectError(later).found())
         .startsWith("before: gid 1 at")
         .contains("; after: gid 2");
   }
@@ -194,10 +194,10 @@ class RestoreTest {
   @Test
   void theNeighboursAreFoundAmongManyPoints() throws Exception {
     group.servers.protectLogged("log0", 10);
-    group.completed(new DeletePointWorkflow.Input("log0", 7L), DeletePointWorkflow.Result.class);
+    group.expectResult(new DeletePointWorkflow.Input("log0", 7L), DeletePointWorkflow.Result.class);
     assertThat(
             group
-                .refused(
+                .expectError(
                     new RestoreWorkflow.Input(
                         "log0", 7L, null, null, null, "n0:/x", null, null, null, null))
                 .found())
@@ -209,11 +209,11 @@ class RestoreTest {
   void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     RestoreWorkflow.Input from =
         new RestoreWorkflow.Input("vol0", null, null, null, null, "n0:/x", null, null, "a9", null);
-    assertThat(group.refused(from).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
-    assertThat(group.refused(new VerifyRestoreWorkflow.Input("vol0", null, "a9")).code())
+    assertThat(group.expectError(from).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
+    assertThat(group.expectError(new VerifyRestoreWorkflow.Input("vol0", null, "a9")).code())
         .isEqualTo(ErrorCode.UNKNOWN_SERVER);
     VerifyRestoreWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new VerifyRestoreWorkflow.Input("vol0", 0L, "a0"), VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isZero();
   }
@@ -221,7 +221,7 @@ class RestoreTest {
   @Test
   void anUnknownVolumeIsRefused() throws Exception {
     ErrorInfo error =
-        group.refused(
+        group.expectError(
             new RestoreWorkflow.Input(
                 "vol7", null, null, null, null, "n0:/x", null, null, null, null));
     assertThat(error.code()).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
@@ -231,33 +231,33 @@ class RestoreTest {
   /** Rule K6. */
   @Test
   void aTargetWithAnUnknownOrAmbiguousHostIsRefused() throws Exception {
-    assertThat(group.refused(to("/x")).code()).isEqualTo(ErrorCode.BAD_INPUT);
-    assertThat(group.refused(to("n7:/x")).found()).isEqualTo("nodes n0, n1");
+    assertThat(group.expectError(to("/x")).code()).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(group.expectError(to("n7:/x")).found()).isEqualTo("nodes n0, n1");
   }
 
   /** Rule K6: a target on another host is written by that host's storage. */
   @Test
   void aTargetOnAnotherHostIsWrittenByItsStorage() throws Exception {
-    group.servers.holdStill();
-    StartResult started = group.begin(to("n1:/x"));
+    group.servers.pauseOperations();
+    StartResult started = group.startRun(to("n1:/x"));
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started).plan()).endsWith("from a0 to n1:/x");
-    group.servers.resume();
-    assertThat(group.completed(started, RestoreWorkflow.Result.class).path()).isEqualTo("n1:/x");
+    group.servers.resumeOperations();
+    assertThat(group.expectResult(started, RestoreWorkflow.Result.class).path()).isEqualTo("n1:/x");
   }
 
   @Test
   void aTargetThatIsNotEmptyIsRefusedAndNeedsAGrant() throws Exception {
-    group.completed(to("n0:/x"), RestoreWorkflow.Result.class);
-    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(ErrorCode.NOT_EMPTY);
+    group.expectResult(to("n0:/x"), RestoreWorkflow.Result.class);
+    assertThat(group.expectError(to("n0:/x")).code()).isEqualTo(ErrorCode.NOT_EMPTY);
     group.servers.approve(false);
     StartResult run =
-        group.begin(
+        group.startRun(
             new RestoreWorkflow.Input(
                 "vol0", null, null, null, null, "n0:/x", true, null, null, null));
     group.until(() -> group.status(run).step().startsWith("waiting for approval: "));
     group.servers.approve(true);
-    group.completed(run, RestoreWorkflow.Result.class);
+    group.expectResult(run, RestoreWorkflow.Result.class);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -266,14 +266,14 @@ class RestoreTest {
     group.servers.refuse(
         (_, command) -> command instanceof Command.TakeHold,
         ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "it is gone"));
-    assertThat(group.refused(to("n0:/x")).code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
+    assertThat(group.expectError(to("n0:/x")).code()).isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.servers.journal()).doesNotContain("a0 StartOperation", "a0 ReleaseHold");
   }
 
   @Test
   void anArchiveProvesThatItMatchesTheSource() throws Exception {
     VerifySourceWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new VerifySourceWorkflow.Input("vol0", null, "100MiB/s"),
             VerifySourceWorkflow.Result.class);
     assertThat(result.archive()).isEqualTo("a0");

@@ -146,12 +146,12 @@ record Scenario(
           new AddVolumeWorkflow.Input("vol1", VolumeKind.PLAIN, MemoryServers.DEVICE, "s0", null),
           servers ->
               servers.isProtected("vol1")
-                  && servers.isAt("s0", "vol1")
-                  && servers.isAt("a0", "vol1"),
+                  && servers.hasVolume("s0", "vol1")
+                  && servers.hasVolume("a0", "vol1"),
           servers ->
               !servers.isProtected("vol1")
-                  && !servers.isAt("s0", "vol1")
-                  && !servers.isAt("a0", "vol1"));
+                  && !servers.hasVolume("s0", "vol1")
+                  && !servers.hasVolume("a0", "vol1"));
 
   static final Scenario CLEAR_VOLUME =
       new Scenario(
@@ -159,8 +159,8 @@ record Scenario(
           new ClearVolumeWorkflow.Input("vol0", null, null),
           servers ->
               !servers.isProtected("vol0")
-                  && !servers.isAt("s0", "vol0")
-                  && !servers.isAt("a0", "vol0"),
+                  && !servers.hasVolume("s0", "vol0")
+                  && !servers.hasVolume("a0", "vol0"),
           // Deleted data remains deleted. The record is deleted last, so the next run completes the
           // work.
           servers -> servers.isProtected("vol0"));
@@ -171,8 +171,8 @@ record Scenario(
           new UndeleteWorkflow.Input("gone", null),
           servers ->
               servers.isProtected("gone")
-                  && servers.isAt("s0", "gone")
-                  && servers.isAt("a0", "gone"),
+                  && servers.hasVolume("s0", "gone")
+                  && servers.hasVolume("a0", "gone"),
           // The volume may be partly recovered; the next run completes the work.
           _ -> true);
 
@@ -189,7 +189,7 @@ record Scenario(
           new ResizeWorkflow.Input("vol0", MemoryServers.DEVICE_BYTES),
           servers ->
               List.of("c0", "a0", "s0").stream()
-                  .allMatch(it -> servers.sizeAt(it, "vol0") == MemoryServers.DEVICE_BYTES),
+                  .allMatch(server -> servers.sizeAt(server, "vol0") == MemoryServers.DEVICE_BYTES),
           // The archive may know the volume. That is harmless, and the next run completes the work.
           servers -> servers.sizeAt("s0", "vol0") == MemoryServers.VOLUME_BYTES);
 
@@ -242,7 +242,7 @@ record Scenario(
       new Scenario(
           "replicate",
           new ReplicateWorkflow.Input("log0", "a1", null, null, null),
-          servers -> servers.isAt("a1", "log0"),
+          servers -> servers.hasVolume("a1", "log0"),
           // The other archive may know the volume; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
 
@@ -269,7 +269,7 @@ record Scenario(
           "change-standby",
           new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
           servers ->
-              servers.isAt("s1", "log0")
+              servers.hasVolume("s1", "log0")
                   && servers.recordAt("s0", "log0").orElseThrow().storages().contains("s1"),
           // The other storage may know the volume; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
@@ -297,28 +297,28 @@ record Scenario(
           new DrainWorkflow.Input("a0", "a1", null),
           servers -> hasLeft(servers, "vol0") && hasLeft(servers, "log0"),
           // Completed steps remain, and the next run resumes after them.
-          servers -> servers.isAt("a0", "vol0") && servers.isAt("a0", "log0"));
+          servers -> servers.hasVolume("a0", "vol0") && servers.hasVolume("a0", "log0"));
 
   static final Scenario DRAIN_VOLUME =
       new Scenario(
           "drain-volume",
           new DrainVolumeWorkflow.Input("log0", "a0", "a1", null),
           servers -> hasLeft(servers, "log0"),
-          servers -> servers.isAt("a0", "log0"));
+          servers -> servers.hasVolume("a0", "log0"));
 
   static final Scenario NEW_COPIES =
       new Scenario(
           "new-copies",
           new NewCopiesWorkflow.Input(List.of("log0"), null),
           Scenario::hasSubstitute,
-          servers -> servers.isAt("a0", "log0"));
+          servers -> servers.hasVolume("a0", "log0"));
 
   static final Scenario NEW_COPY =
       new Scenario(
           "new-copy",
           new NewCopyWorkflow.Input("log0", "a0", "a2", null),
           Scenario::hasSubstitute,
-          servers -> servers.isAt("a0", "log0"));
+          servers -> servers.hasVolume("a0", "log0"));
 
   private static boolean hasSubstitute(MemoryServers servers) {
     VolumeRecord record = servers.recordAt("s0", "log0").orElseThrow();
@@ -337,9 +337,9 @@ record Scenario(
   /** a0 is no longer used, but keeps its copy. */
   private static boolean hasLeft(MemoryServers servers, String volume) {
     return List.of("c0", "s0", "a1").stream()
-            .allMatch(it ->
-                servers.recordAt(it, volume).orElseThrow().allArchives().equals(List.of("a1")))
-        && servers.isAt("a0", volume);
+            .allMatch(server ->
+                servers.recordAt(server, volume).orElseThrow().allArchives().equals(List.of("a1")))
+        && servers.hasVolume("a0", volume);
   }
 
   static final Scenario RETAIN =

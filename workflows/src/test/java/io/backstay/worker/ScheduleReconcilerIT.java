@@ -46,13 +46,12 @@ class ScheduleReconcilerIT {
    * Requests every name that this test ever uses, including names that are no longer in the
    * catalog.
    */
-  private static Map<String, TemporalScheduleStore.ScheduleStatus> found(
-      GroupAtRealTemporal group) {
+  private static Map<String, TemporalScheduleStore.ScheduleStatus> found(RealTemporalGroup group) {
     Map<String, TemporalScheduleStore.ScheduleStatus> found = new HashMap<>();
     try {
       ScheduleReconciler schedules = group.runs.schedules(group.servers);
       for (String name : List.of("nightly", "offsite"))
-        schedules.findState(name).ifPresent(one -> found.put(name, one));
+        schedules.findState(name).ifPresent(schedule -> found.put(name, schedule));
       return found;
     } catch (IOException | BackstayException e) {
       return Map.of();
@@ -68,7 +67,7 @@ class ScheduleReconcilerIT {
   void schedulesOutliveTemporalsDatabase() throws Exception {
     Path binary = Prerequisites.requireTemporal();
     try (TemporalProcess temporal = TemporalProcess.start(binary, directory)) {
-      try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, GROUP)) {
+      try (RealTemporalGroup group = RealTemporalGroup.start(temporal, GROUP)) {
         CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
         catalog.write(record("offsite", new Recurrence.Every(Duration.ofHours(1))));
         catalog.write(
@@ -79,7 +78,7 @@ class ScheduleReconcilerIT {
         assertThat(found(group)).containsOnlyKeys("nightly", "offsite");
         assertThat(found(group).get("nightly").next()).isPresent();
 
-        TemporalProcess.Said paused =
+        TemporalProcess.CommandResult paused =
             temporal.command(
                 GROUP, "schedule", "toggle", "--pause", "--reason", "UI", "-s", "offsite");
         assertThat(paused.code()).as(paused.text()).isZero();
@@ -126,7 +125,7 @@ class ScheduleReconcilerIT {
   void changesMadeInTemporalAreReverted() throws Exception {
     Path binary = Prerequisites.requireTemporal();
     try (TemporalProcess temporal = TemporalProcess.start(binary, directory);
-        GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, GROUP)) {
+        RealTemporalGroup group = RealTemporalGroup.start(temporal, GROUP)) {
       ZoneId berlin = ZoneId.of("Europe/Berlin");
       DailyWindow night = new DailyWindow(LocalTime.of(22, 0), LocalTime.of(6, 30), berlin);
       CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
@@ -179,7 +178,7 @@ class ScheduleReconcilerIT {
 
   /** A new schedule appears in the list with a delay. */
   private static boolean isOnly(
-      GroupAtRealTemporal group, ScheduleReconciler schedules, Set<String> names) {
+      RealTemporalGroup group, ScheduleReconciler schedules, Set<String> names) {
     try {
       schedules.reconcile();
       return described(group).keySet().equals(names);
@@ -188,12 +187,14 @@ class ScheduleReconcilerIT {
     }
   }
 
-  private static Map<String, DescribeScheduleResponse> described(GroupAtRealTemporal group)
+  private static Map<String, DescribeScheduleResponse> described(RealTemporalGroup group)
       throws IOException, BackstayException {
     TemporalScheduleStore temporal = group.runs.schedules(group.servers).temporalStore();
     Map<String, DescribeScheduleResponse> found = new HashMap<>();
     for (String name : List.of("offsite", "window", "nightly", "own"))
-      temporal.find(name).ifPresent(one -> found.put(name, one.toBuilder().clearInfo().build()));
+      temporal
+          .find(name)
+          .ifPresent(response -> found.put(name, response.toBuilder().clearInfo().build()));
     return found;
   }
 
@@ -202,7 +203,7 @@ class ScheduleReconcilerIT {
   void aDailyRunStartsOnceOnTheDayOfAClockChange() throws Exception {
     Path binary = Prerequisites.requireTemporal();
     try (TemporalProcess temporal = TemporalProcess.start(binary, directory);
-        GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, GROUP)) {
+        RealTemporalGroup group = RealTemporalGroup.start(temporal, GROUP)) {
       new CatalogScheduleStore(group.servers)
           .write(
               record(

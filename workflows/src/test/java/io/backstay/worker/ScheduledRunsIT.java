@@ -39,14 +39,14 @@ class ScheduledRunsIT {
 
   @TempDir private Path directory;
   private TemporalProcess temporal;
-  private GroupAtRealTemporal group;
+  private RealTemporalGroup group;
   private WorkflowServiceStubs stubs;
 
   @BeforeEach
   void begin() throws Exception {
     Path binary = Prerequisites.requireTemporal();
     temporal = TemporalProcess.start(binary, directory);
-    group = new GroupAtRealTemporal(temporal, GROUP);
+    group = new RealTemporalGroup(temporal, GROUP);
     stubs = WorkflowServiceStubs.newServiceStubs(temporal.access().stubOptions().build());
   }
 
@@ -125,7 +125,7 @@ class ScheduledRunsIT {
     assertThat(notified("added").getNumActions()).isZero();
 
     // The catalog now knows that this round began, so the next empty Temporal does not repeat it.
-    try (GroupAtRealTemporal next = new GroupAtRealTemporal(temporal, "next")) {
+    try (RealTemporalGroup next = new RealTemporalGroup(temporal, "next")) {
       next.runs.prepareNamespace();
       schedule("witness", daily, Instant.EPOCH);
       ScheduleReconciler schedules = next.runs.schedules(group.servers);

@@ -41,7 +41,7 @@ class SetVolumeRunsTest {
   }
 
   private SetVolumeWorkflow.Result set(SetVolumeWorkflow.Input input) throws Exception {
-    return group.completed(input, SetVolumeWorkflow.Result.class);
+    return group.expectResult(input, SetVolumeWorkflow.Result.class);
   }
 
   private VolumeRecord atTheStorage() {
@@ -99,12 +99,12 @@ class SetVolumeRunsTest {
 
   @Test
   void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
-    ErrorInfo unknown = group.refused(proxies("p9"));
+    ErrorInfo unknown = group.expectError(proxies("p9"));
     assertThat(unknown.code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     assertThat(unknown.found()).isEqualTo("p0");
-    assertThat(group.refused(proxies("a0")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
+    assertThat(group.expectError(proxies("a0")).code()).isEqualTo(ErrorCode.UNKNOWN_SERVER);
     ErrorInfo plain =
-        group.refused(
+        group.expectError(
             new SetVolumeWorkflow.Input(
                 "vol0", null, LogReleasePolicy.ARCHIVE, null, null, null, null, null, null));
     assertThat(plain.code()).isEqualTo(ErrorCode.NEEDS_LOG);
@@ -119,10 +119,10 @@ class SetVolumeRunsTest {
         (server, command) -> server.equals("s0") && command instanceof Command.StartOperation,
         ErrorInfo.of(ErrorCode.WRONG_STATE, "another state"));
     SetVolumeWorkflow.Input faster = limits("1MiB/s", null);
-    assertThat(group.refused(faster).code()).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(group.expectError(faster).code()).isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(2);
     assertThat(group.servers.versionAt("s0", "log0")).isEqualTo(1);
-    group.servers.undisturbed();
+    group.servers.clearCallHooks();
     assertThat(set(faster)).isEqualTo(new SetVolumeWorkflow.Result("log0", 2, List.of()));
     assertThat(group.servers.versionAt("s0", "log0")).isEqualTo(2);
   }

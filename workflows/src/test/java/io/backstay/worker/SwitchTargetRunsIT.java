@@ -35,7 +35,7 @@ class SwitchTargetRunsIT {
   }
 
   private ChangeStandbyWorkflow.Result add() throws Exception {
-    return group.completed(
+    return group.expectResult(
         new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null),
         ChangeStandbyWorkflow.Result.class);
   }
@@ -45,7 +45,7 @@ class SwitchTargetRunsIT {
   }
 
   private SwitchTargetWorkflow.Result change(String to, boolean accept) throws Exception {
-    return group.completed(
+    return group.expectResult(
         new SwitchTargetWorkflow.Input("log0", to, accept), SwitchTargetWorkflow.Result.class);
   }
 
@@ -55,12 +55,12 @@ class SwitchTargetRunsIT {
     assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
-    ErrorInfo cleared = group.refused(new ClearVolumeWorkflow.Input("log0", null, null));
+    ErrorInfo cleared = group.expectError(new ClearVolumeWorkflow.Input("log0", null, null));
     assertThat(cleared.next()).contains("backstay volume standby remove log0 --server s1");
-    assertThat(group.completed(removal(null), ChangeStandbyWorkflow.Result.class).removed())
+    assertThat(group.expectResult(removal(null), ChangeStandbyWorkflow.Result.class).removed())
         .isTrue();
     assertThat(record("c0").standbys()).isEmpty();
-    assertThat(group.servers.isAt("s1", "log0")).isFalse();
+    assertThat(group.servers.hasVolume("s1", "log0")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -72,7 +72,7 @@ class SwitchTargetRunsIT {
                 && start.work() instanceof Work.AddVolume,
         ErrorInfo.of(ErrorCode.IN_USE, "the device is in use"));
     ErrorInfo error =
-        group.refused(new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null));
+        group.expectError(new ChangeStandbyWorkflow.Input("log0", "s1", null, null, null));
     assertThat(error.code()).isEqualTo(ErrorCode.IN_USE);
     assertThat(record("c0").standbys()).isEmpty();
     assertThat(group.servers.isSteady()).isTrue();
@@ -82,7 +82,7 @@ class SwitchTargetRunsIT {
   void aPermanentlyLostStandbyIsForgotten() throws Exception {
     add();
     group.servers.stop("s1");
-    group.completed(removal(true), ChangeStandbyWorkflow.Result.class);
+    group.expectResult(removal(true), ChangeStandbyWorkflow.Result.class);
     assertThat(record("c0").standbys()).isEmpty();
   }
 
@@ -103,7 +103,7 @@ class SwitchTargetRunsIT {
   void differingDataIsRefusedUntilTheDifferenceIsAccepted() throws Exception {
     add();
     group.servers.makeDifferent("s1");
-    ErrorInfo error = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
+    ErrorInfo error = group.expectError(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(error.message()).isEqualTo("s0 and s1 have different data");
     assertThat(error.next()).contains("backstay volume standby promote log0 s1 --yes");
     assertThat(record("c0").standbys()).noneMatch(Standby::successor);
@@ -114,7 +114,7 @@ class SwitchTargetRunsIT {
   void theOldTargetMayBeDownIfThatIsAccepted() throws Exception {
     add();
     group.servers.stop("s0");
-    ErrorInfo error = group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
+    ErrorInfo error = group.expectError(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(error.found()).contains("s0 does not answer");
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
@@ -127,7 +127,7 @@ class SwitchTargetRunsIT {
         (_, command) ->
             command instanceof Command.StartOperation start && start.work() instanceof Work.Backup,
         ErrorInfo.of(ErrorCode.WRONG_STATE, "no proxy is set"));
-    group.refused(new SwitchTargetWorkflow.Input("log0", "s1", null));
+    group.expectError(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(record("c0").storage()).isEqualTo("s0");
     assertThat(record("c0").standbys()).extracting(Standby::successor).isEqualTo(List.of(false));
     assertThat(group.servers.isSteady()).isTrue();

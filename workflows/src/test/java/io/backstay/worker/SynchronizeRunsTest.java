@@ -26,7 +26,7 @@ class SynchronizeRunsTest {
   }
 
   private SynchronizeWorkflow.Result synchronize(Boolean stop) throws Exception {
-    return group.completed(
+    return group.expectResult(
         new SynchronizeWorkflow.Input("log0", "a1", stop, null), SynchronizeWorkflow.Result.class);
   }
 
@@ -50,10 +50,10 @@ class SynchronizeRunsTest {
 
   @Test
   void thePrimaryArchiveAndPlainVolumesAreRefusedBeforeAnythingIsSent() throws Exception {
-    ErrorInfo primary = group.refused(new SynchronizeWorkflow.Input("log0", "a0", true, null));
+    ErrorInfo primary = group.expectError(new SynchronizeWorkflow.Input("log0", "a0", true, null));
     assertThat(primary.code()).isEqualTo(ErrorCode.BAD_INPUT);
     assertThat(primary.next()).contains("a different archive");
-    ErrorInfo plain = group.refused(new SynchronizeWorkflow.Input("vol0", "a1", null, null));
+    ErrorInfo plain = group.expectError(new SynchronizeWorkflow.Input("vol0", "a1", null, null));
     assertThat(plain.code()).isEqualTo(ErrorCode.NEEDS_LOG);
     assertThat(record("s0").allArchives()).isEqualTo(List.of("a0"));
   }

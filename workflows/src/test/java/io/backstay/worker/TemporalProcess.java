@@ -193,20 +193,20 @@ final class TemporalProcess implements AutoCloseable {
     }
   }
 
-  private interface Question {
-    void ask() throws IOException;
+  private interface Probe {
+    void run() throws IOException;
   }
 
-  private static void awaitAnswer(Question question) throws Exception {
+  private static void awaitAnswer(Probe probe) throws Exception {
     for (int i = 0; i < 300; i++) {
       try {
-        question.ask();
+        probe.run();
         return;
       } catch (UnreachableException e) {
         TimeUnit.MILLISECONDS.sleep(100);
       }
     }
-    question.ask();
+    probe.run();
   }
 
   void kill() throws InterruptedException {
@@ -224,10 +224,10 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   /** The command's output and its exit code. */
-  record Said(int code, String text) {}
+  record CommandResult(int code, String text) {}
 
   /** Runs the temporal command line against this server. */
-  Said command(String namespace, String... arguments) throws Exception {
+  CommandResult command(String namespace, String... arguments) throws Exception {
     List<String> command = new ArrayList<>(List.of(binary.toString()));
     command.addAll(List.of(arguments));
     command.addAll(List.of("--namespace", namespace, "--color", "never"));
@@ -238,7 +238,7 @@ final class TemporalProcess implements AutoCloseable {
     Process run = builder.start();
     run.getOutputStream().close();
     String text = new String(run.getInputStream().readAllBytes(), UTF_8);
-    return new Said(run.waitFor(), text);
+    return new CommandResult(run.waitFor(), text);
   }
 
   @Override

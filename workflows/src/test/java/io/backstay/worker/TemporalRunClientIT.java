@@ -33,19 +33,19 @@ class TemporalRunClientIT {
   /** Rule K2: two simultaneous starts with the same input become one run. */
   @Test
   void aSecondStartWithAnEqualInputAttaches() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult first = runs.start(INPUT);
     StartResult second = runs.start(INPUT);
     assertThat(first.mode()).isEqualTo(StartResult.Mode.STARTED);
     assertThat(second.mode()).isEqualTo(StartResult.Mode.ATTACHED);
     assertThat(second.run()).isEqualTo(first.run());
-    group.servers.resume();
-    assertThat(group.end(first)).isEqualTo(group.end(second));
+    group.servers.resumeOperations();
+    assertThat(group.awaitOutcome(first)).isEqualTo(group.awaitOutcome(second));
   }
 
   @Test
   void theGrantDoesNotMakeInputsDiffer() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult first = runs.start(restore("n0:/x", null));
     StartResult second = runs.start(restore("n0:/x", Scenario.GRANT));
     assertThat(second.run()).isEqualTo(first.run());
@@ -57,7 +57,7 @@ class TemporalRunClientIT {
 
   @Test
   void aSecondStartWithADifferentInputIsRefused() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     runs.start(INPUT);
     assertThatThrownBy(() -> runs.start(new FullBackupWorkflow.Input("vol0", "1MiB/s", null)))
         .asInstanceOf(type(BackstayException.class))
@@ -73,21 +73,21 @@ class TemporalRunClientIT {
   /** Rule K2: the holder may have any workflow id; an equal request waits for it. */
   @Test
   void awaitFollowsAHolderWithTheSameInput() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult theirs =
         group.startRaw("FullBackup", "by-the-temporal-cli", "{\"volume\":\"vol0\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
     StartResult ours = runs.start(INPUT);
     assertThat(runs.await(ours, Duration.ofSeconds(2))).isEmpty();
-    group.servers.resume();
-    RunOutcome outcome = group.end(ours);
+    group.servers.resumeOperations();
+    RunOutcome outcome = group.awaitOutcome(ours);
     assertThat(outcome).isInstanceOf(RunOutcome.Completed.class);
     assertThat(outcome.run()).isEqualTo(theirs.run());
   }
 
   @Test
   void awaitDoesNotFollowAHolderWithADifferentInput() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     group.startRaw("FullBackup", "other", "{\"volume\":\"vol0\",\"rateLimit\":\"1MiB/s\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
     RunOutcome outcome = group.run(INPUT);
@@ -97,13 +97,13 @@ class TemporalRunClientIT {
 
   @Test
   void theOutcomeIsEmptyUntilTheRunFinishes() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     assertThat(runs.await(runs.start(INPUT), Duration.ofMillis(1))).isEmpty();
   }
 
   @Test
   void aCancelEndsTheRunAndIsIdempotent() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult started = runs.start(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.cancel("full-backup/vol0");
@@ -126,7 +126,7 @@ class TemporalRunClientIT {
 
   @Test
   void aDescriptionShowsInputStatusAndOutcomeButNoGrant() throws Exception {
-    group.servers.holdStill();
+    group.servers.pauseOperations();
     StartResult started = runs.start(restore("n0:/x", Scenario.GRANT));
     group.until(() -> group.status(started).operation() != null);
     RunDescription open = runs.describe("restore/vol0/n0:/x");
@@ -135,8 +135,8 @@ class TemporalRunClientIT {
     assertThat(open.input().toString()).contains("n0:/x").doesNotContain("grant");
     assertThat(open.status()).isPresent();
     assertThat(open.outcome()).isEmpty();
-    group.servers.resume();
-    group.end(started);
+    group.servers.resumeOperations();
+    group.awaitOutcome(started);
     RunDescription over = runs.describe("restore/vol0/n0:/x");
     assertThat(over.row().state()).isEqualTo(RunListEntry.State.COMPLETED);
     assertThat(over.outcome()).containsInstanceOf(RunOutcome.Completed.class);
@@ -145,9 +145,9 @@ class TemporalRunClientIT {
   @Test
   void theRunsUnderOneIdAreListedAndEachCanBeDescribed() throws Exception {
     group.servers.protect("vol1", 0);
-    RunKey first = group.end(runs.start(INPUT)).run();
-    RunKey second = group.end(runs.start(INPUT)).run();
-    group.end(runs.start(new FullBackupWorkflow.Input("vol1", null, null)));
+    RunKey first = group.awaitOutcome(runs.start(INPUT)).run();
+    RunKey second = group.awaitOutcome(runs.start(INPUT)).run();
+    group.awaitOutcome(runs.start(new FullBackupWorkflow.Input("vol1", null, null)));
     assertThat(runs.listByWorkflowId("full-backup/vol0", 10))
         .extracting(RunListEntry::run)
         .containsExactly(second, first);
@@ -158,8 +158,8 @@ class TemporalRunClientIT {
   @Test
   void runsAreListedByVolumeAndState() throws Exception {
     group.servers.protect("vol1", 0);
-    group.end(runs.start(INPUT));
-    group.servers.holdStill();
+    group.awaitOutcome(runs.start(INPUT));
+    group.servers.pauseOperations();
     runs.start(new FullBackupWorkflow.Input("vol1", null, null));
     assertThat(runs.list(Optional.empty(), TemporalRunClient.ListFilter.ALL, 10))
         .extracting(row -> row.run().workflowId() + " " + row.state())

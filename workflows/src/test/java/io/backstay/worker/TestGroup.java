@@ -4,9 +4,9 @@ import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_EXECUTION_C
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_TASK_COMPLETED;
 
 import com.google.protobuf.ByteString;
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.ProgressUpdate;
-import io.backstay.activity.QuickTime;
 import io.backstay.activity.RunLiveness;
 import io.backstay.activity.TemporalRunLiveness;
 import io.backstay.model.BackstayException;
@@ -68,7 +68,7 @@ final class TestGroup implements AutoCloseable {
   /** Gives an unlocked timer the time to fire, because one release too many is an error. */
   private static final int POLLS_PER_UNLOCK = 40;
 
-  final QuickTime time;
+  final FastForwardEnv time;
   final MemoryServers servers;
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   final TemporalRunClient runs;
@@ -82,11 +82,11 @@ final class TestGroup implements AutoCloseable {
   private final List<TestWorker> workers = new ArrayList<>();
 
   private TestGroup(TestWorkflowEnvironment temporal, boolean own, String namespace) {
-    this(temporal, own, namespace, new QuickTime());
+    this(temporal, own, namespace, new FastForwardEnv());
   }
 
   private TestGroup(
-      TestWorkflowEnvironment temporal, boolean own, String namespace, QuickTime time) {
+      TestWorkflowEnvironment temporal, boolean own, String namespace, FastForwardEnv time) {
     this(temporal, own, namespace, time, new MemoryServers(time));
   }
 
@@ -94,7 +94,7 @@ final class TestGroup implements AutoCloseable {
       TestWorkflowEnvironment temporal,
       boolean own,
       String namespace,
-      QuickTime time,
+      FastForwardEnv time,
       MemoryServers servers) {
     this.time = time;
     this.servers = servers;
@@ -130,7 +130,7 @@ final class TestGroup implements AutoCloseable {
    * A group that also has volume log0, in its own namespace of a Temporal server that other groups
    * use too.
    */
-  static TestGroup beside(TestWorkflowEnvironment temporal, String namespace) {
+  static TestGroup inNamespace(TestWorkflowEnvironment temporal, String namespace) {
     TestGroup group = new TestGroup(temporal, false, namespace);
     group.servers.protect("vol0", 2);
     group.servers.protectLogged("log0", 4);
@@ -168,7 +168,7 @@ final class TestGroup implements AutoCloseable {
   }
 
   private OpenRunReconciler openRuns(WorkflowServiceStubs stubs) {
-    return new OpenRunReconciler(servers.unobserved(), stubs, namespace, time);
+    return new OpenRunReconciler(servers.withoutHooks(), stubs, namespace, time);
   }
 
   /** Waits for the run that continues a lost one. */
@@ -177,7 +177,7 @@ final class TestGroup implements AutoCloseable {
     return await(new StartResult(next, lost.mode(), lost.inputHash()));
   }
 
-  StartResult begin(RunInput<?> input) throws UnreachableException, BackstayException {
+  StartResult startRun(RunInput<?> input) throws UnreachableException, BackstayException {
     if (input instanceof ReplicateWorkflow.Input replicate) servers.addArchive(replicate.to());
     if (input instanceof HealWorkflow.Input heal) servers.addArchive(heal.from());
     if (input instanceof SynchronizeWorkflow.Input sync) servers.addArchive(sync.archive());
@@ -188,7 +188,7 @@ final class TestGroup implements AutoCloseable {
     if (input instanceof NewCopiesWorkflow.Input || input instanceof NewCopyWorkflow.Input)
       loseCopy();
     if (input instanceof RecoverWorkflow.Input recover)
-      servers.giveUpLog(recover.volume(), 7, Instant.now());
+      servers.discardLog(recover.volume(), 7, Instant.now());
     return runs.start(input);
   }
 
@@ -252,20 +252,20 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Starts a run that must be refused, and returns the reason. */
-  ErrorInfo refused(RunInput<?> input) throws UnreachableException, BackstayException {
+  ErrorInfo expectError(RunInput<?> input) throws UnreachableException, BackstayException {
     RunOutcome outcome = run(input);
     if (outcome instanceof RunOutcome.Failed failed) return failed.error();
     throw new AssertionError("not refused: " + outcome);
   }
 
   /** Starts a run that must succeed, and returns its result. */
-  <T> T completed(RunInput<?> input, Class<T> result)
+  <T> T expectResult(RunInput<?> input, Class<T> result)
       throws UnreachableException, BackstayException {
-    return completed(begin(input), result);
+    return expectResult(startRun(input), result);
   }
 
-  <T> T completed(StartResult started, Class<T> result) throws UnreachableException {
-    RunOutcome outcome = end(started);
+  <T> T expectResult(StartResult started, Class<T> result) throws UnreachableException {
+    RunOutcome outcome = awaitOutcome(started);
     if (outcome instanceof RunOutcome.Completed done) return done.resultAs(result);
     throw new AssertionError("not completed: " + outcome);
   }
@@ -280,7 +280,7 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Waits until a recovery asks a question. */
-  RecoverWorkflow.ApprovalRequest question(String name) {
+  RecoverWorkflow.ApprovalRequest awaitApprovalRequest(String name) {
     RecoveryApprovalClient recoveries = new RecoveryApprovalClient(runs);
     List<RecoverWorkflow.ApprovalRequest> asked = new ArrayList<>();
     until(() -> {
@@ -304,10 +304,10 @@ final class TestGroup implements AutoCloseable {
 
   /** Starts a run and waits for it to finish. Delays between attempts are skipped. */
   RunOutcome run(RunInput<?> input) throws UnreachableException, BackstayException {
-    return end(begin(input));
+    return awaitOutcome(startRun(input));
   }
 
-  RunOutcome end(StartResult started) throws UnreachableException {
+  RunOutcome awaitOutcome(StartResult started) throws UnreachableException {
     try {
       temporal
           .getWorkflowClient()
@@ -323,7 +323,7 @@ final class TestGroup implements AutoCloseable {
    * Waits for a run that somebody else has started, and skips its timers. The test server keeps
    * time locked after a child workflow has failed, so all locks are released while the run sleeps.
    */
-  RunOutcome end(String workflowId) throws UnreachableException, BackstayException {
+  RunOutcome awaitOutcome(String workflowId) throws UnreachableException, BackstayException {
     var clock = TestServiceGrpc.newBlockingStub(temporal.getWorkflowServiceStubs().getRawChannel());
     AtomicInteger polls = new AtomicInteger();
     until(() -> {
@@ -347,8 +347,8 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Sends a progress update to the run, as its activities do. */
-  void tell(StartResult started, ProgressUpdate news) {
-    client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", news);
+  void sendProgress(StartResult started, ProgressUpdate update) {
+    client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", update);
   }
 
   /** Sends a signal like a user of the web UI. */
@@ -399,8 +399,8 @@ final class TestGroup implements AutoCloseable {
 
   private boolean hasSeenCancel(String workflowId) {
     return client().fetchHistory(workflowId).getEvents().stream()
-        .dropWhile(it -> it.getEventType() != EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED)
-        .anyMatch(it -> it.getEventType() == EVENT_TYPE_WORKFLOW_TASK_COMPLETED);
+        .dropWhile(event -> event.getEventType() != EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED)
+        .anyMatch(event -> event.getEventType() == EVENT_TYPE_WORKFLOW_TASK_COMPLETED);
   }
 
   /** The history of the latest run, as JSON for the replayer. */

@@ -31,10 +31,10 @@ class UndeleteRunsTest {
 
   private void assertWaitsUntil(Runnable archiveAnswers) throws Exception {
     group.servers.protectDeleted("gone");
-    StartResult started = group.begin(INPUT);
+    StartResult started = group.startRun(INPUT);
     group.until(this::isWaiting);
     archiveAnswers.run();
-    assertThat(group.completed(started, UndeleteWorkflow.Result.class).archives())
+    assertThat(group.expectResult(started, UndeleteWorkflow.Result.class).archives())
         .containsExactly("a0");
   }
 

@@ -17,14 +17,14 @@ class VerifyAllTest {
     group.servers.protectLogged("log0", 4);
     group.servers.store("log0", 300);
     group.servers.store("vol0", 100);
-    group.servers.interrupt(
+    group.servers.setCallHooks(
         (_, _, command) -> {
           if (command instanceof Command.StartOperation start && start.volume().equals("vol0"))
-            group.servers.holdStill();
+            group.servers.pauseOperations();
         },
         (_, _, _) -> {});
 
-    StartResult started = group.begin(new VerifyAllWorkflow.Input(null, null));
+    StartResult started = group.startRun(new VerifyAllWorkflow.Input(null, null));
     group.until(() -> group.status(started).step().endsWith("(2 of 2)"));
 
     assertThat(group.status(started).share()).isEqualTo(new RunStatus.ProgressSlice(300, 100, 400));

@@ -33,7 +33,8 @@ class VolumeRunsIT {
   @Test
   void aVolumeIsAddedAtCatalogStorageAndArchive() throws Exception {
     AddVolumeWorkflow.Result result =
-        group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
+        group.expectResult(
+            add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
     assertThat(result)
         .isEqualTo(
             new AddVolumeWorkflow.Result(
@@ -45,13 +46,14 @@ class VolumeRunsIT {
                 List.of("a0"),
                 List.of()));
     assertThat(group.servers.isProtected("vol1")).isTrue();
-    assertThat(group.servers.isAt("s0", "vol1") && group.servers.isAt("a0", "vol1")).isTrue();
+    assertThat(group.servers.hasVolume("s0", "vol1") && group.servers.hasVolume("a0", "vol1"))
+        .isTrue();
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   @Test
   void aMissingSourceIsRefused() throws Exception {
-    ErrorInfo error = group.refused(add("vol1", "n0:/dev/nothing"));
+    ErrorInfo error = group.expectError(add("vol1", "n0:/dev/nothing"));
     assertThat(error.code()).isEqualTo(ErrorCode.NOT_FOUND);
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
@@ -59,14 +61,14 @@ class VolumeRunsIT {
 
   @Test
   void aStorageMustBeNamedIfThereAreSeveral() throws Exception {
-    ErrorInfo error = group.refused(add("vol1", MemoryServers.DEVICE));
+    ErrorInfo error = group.expectError(add("vol1", MemoryServers.DEVICE));
     assertThat(error.code()).isEqualTo(ErrorCode.BAD_INPUT);
     assertThat(error.found()).isEqualTo("s0, s1");
   }
 
   @Test
   void anExistingVolumeIsNotAddedAgain() throws Exception {
-    assertThat(group.refused(add("vol0", "n0:" + MemoryServers.DEVICE)).code())
+    assertThat(group.expectError(add("vol0", "n0:" + MemoryServers.DEVICE)).code())
         .isEqualTo(ErrorCode.ALREADY_EXISTS);
     assertThat(group.servers.points("vol0")).hasSize(2);
   }
@@ -74,18 +76,18 @@ class VolumeRunsIT {
   @Test
   void aHalfRegisteredVolumeIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
-    group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
-    assertThat(group.servers.isAt("a0", "vol1")).isTrue();
+    group.expectResult(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolumeWorkflow.Result.class);
+    assertThat(group.servers.hasVolume("a0", "vol1")).isTrue();
   }
 
   @Test
-  void aRefusalByTheArchiveRollsBackTheStorageAndTheCatalog() throws Exception {
+  void anErrorFromTheArchiveRollsBackTheStorageAndTheCatalog() throws Exception {
     group.servers.refuse(
         (server, command) -> server.equals("a0") && command instanceof Command.StartOperation,
         ErrorInfo.of(ErrorCode.WRONG_STATE, "another vol1 is here"));
-    assertThat(group.refused(add("vol1", "n0:" + MemoryServers.DEVICE)).code())
+    assertThat(group.expectError(add("vol1", "n0:" + MemoryServers.DEVICE)).code())
         .isEqualTo(ErrorCode.WRONG_STATE);
-    assertThat(group.servers.isAt("s0", "vol1")).isFalse();
+    assertThat(group.servers.hasVolume("s0", "vol1")).isFalse();
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -93,24 +95,24 @@ class VolumeRunsIT {
   @Test
   void aLoggedVolumeIsAddedWithItsLog() throws Exception {
     AddVolumeWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new AddVolumeWorkflow.Input(
                 "vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
             AddVolumeWorkflow.Result.class);
     assertThat(result.kind()).isEqualTo(VolumeKind.LOGGED);
     assertThat(result.proxies()).containsExactly("p0");
-    assertThat(group.servers.isAt("s0", "vol1")).isTrue();
+    assertThat(group.servers.hasVolume("s0", "vol1")).isTrue();
     assertThat(group.servers.isSteady()).isTrue();
   }
 
   /** Otherwise the storage would report the volume to a proxy again. */
   @Test
   void aLoggedVolumeIsClearedAtItsProxiesLast() throws Exception {
-    group.completed(
+    group.expectResult(
         new AddVolumeWorkflow.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
         AddVolumeWorkflow.Result.class);
     int before = group.servers.journal().size();
-    group.completed(
+    group.expectResult(
         new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.journal().subList(before, group.servers.journal().size()))
         .filteredOn(call -> call.endsWith(" StartOperation"))
@@ -120,24 +122,24 @@ class VolumeRunsIT {
 
   @Test
   void aRetiredVolumeLeavesOnlyItsStorageServerAndGetsNoMoreBackups() throws Exception {
-    group.completed(
+    group.expectResult(
         new ClearVolumeWorkflow.Input("vol0", null, true), ClearVolumeWorkflow.Result.class);
-    assertThat(group.servers.isAt("s0", "vol0")).isFalse();
-    assertThat(group.servers.isAt("a0", "vol0")).isTrue();
+    assertThat(group.servers.hasVolume("s0", "vol0")).isFalse();
+    assertThat(group.servers.hasVolume("a0", "vol0")).isTrue();
     assertThat(group.servers.isProtected("vol0")).isTrue();
     var backups = new ForEachVolumeWorkflow.Input("vol0", "FullBackup", null);
-    assertThat(group.completed(backups, ForEachVolumeWorkflow.Result.class).nothingToDo())
+    assertThat(group.expectResult(backups, ForEachVolumeWorkflow.Result.class).nothingToDo())
         .containsExactly("vol0");
   }
 
   @Test
   void aClearDestroysThePointsAndRemovesTheRecord() throws Exception {
     ClearVolumeWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new ClearVolumeWorkflow.Input("vol0", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(result.pointsDestroyed()).isEqualTo(2);
     assertThat(group.servers.isProtected("vol0")).isFalse();
-    assertThat(group.servers.isAt("s0", "vol0")).isFalse();
+    assertThat(group.servers.hasVolume("s0", "vol0")).isFalse();
     assertThat(group.servers.isSteady()).isTrue();
   }
 
@@ -147,12 +149,12 @@ class VolumeRunsIT {
   @Test
   void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
-    StartResult run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.startRun(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(group.servers.points("vol0")).hasSize(2);
     group.servers.approve(true);
-    group.completed(run, ClearVolumeWorkflow.Result.class);
+    group.expectResult(run, ClearVolumeWorkflow.Result.class);
     assertThat(WorkflowExecutionHistory.fromJson(group.history("clear-volume/vol0")).getEvents())
         .as("what others could use, too")
         .noneMatch(event -> event.toString().contains(MemoryServers.GRANT_IN_JSON));
@@ -169,10 +171,10 @@ class VolumeRunsIT {
   @Test
   void aRunThatIsCancelledBeforeItsApprovalCanNeverBeApproved() throws Exception {
     group.servers.approve(false);
-    StartResult run = group.begin(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.startRun(new ClearVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     group.cancel("clear-volume/vol0");
-    assertThat(group.end(run)).isInstanceOf(RunOutcome.Cancelled.class);
+    assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Cancelled.class);
     assertThat(group.servers.endedRuns()).containsExactly(run.run().runId());
   }
 
@@ -180,31 +182,31 @@ class VolumeRunsIT {
   @Test
   void aClearOfAHeldVolumeChangesNothing() throws Exception {
     group.servers.call("a0", new Command.TakeHold("run9/restore", "vol0", 0, Duration.ofHours(1)));
-    assertThat(group.refused(new ClearVolumeWorkflow.Input("vol0", null, null)).code())
+    assertThat(group.expectError(new ClearVolumeWorkflow.Input("vol0", null, null)).code())
         .isEqualTo(ErrorCode.HELD);
     assertThat(group.servers.points("vol0")).hasSize(2);
-    assertThat(group.servers.isAt("s0", "vol0")).isTrue();
+    assertThat(group.servers.hasVolume("s0", "vol0")).isTrue();
     assertThat(group.servers.reservations()).isEmpty();
   }
 
   @Test
   void aClearThatStoppedHalfwayIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
-    group.completed(
+    group.expectResult(
         new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
     assertThat(group.servers.isProtected("vol1")).isFalse();
-    assertThat(group.servers.isAt("s0", "vol1")).isFalse();
+    assertThat(group.servers.hasVolume("s0", "vol1")).isFalse();
   }
 
   @Test
   void aPointCanBeDeletedUnlessItIsTheNewest() throws Exception {
     DeletePointWorkflow.Result result =
-        group.completed(
+        group.expectResult(
             new DeletePointWorkflow.Input("vol0", 0L), DeletePointWorkflow.Result.class);
     assertThat(result.gid()).isZero();
-    assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 1L)).code())
+    assertThat(group.expectError(new DeletePointWorkflow.Input("vol0", 1L)).code())
         .isEqualTo(ErrorCode.NEWEST_POINT);
-    assertThat(group.refused(new DeletePointWorkflow.Input("vol0", 9L)).code())
+    assertThat(group.expectError(new DeletePointWorkflow.Input("vol0", 9L)).code())
         .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(group.servers.isSteady()).isTrue();
   }

@@ -82,19 +82,19 @@ final class BucketFormatter {
             "needed",
             "expired",
             "verified");
-    for (BucketStatus.Volume one : volumes.subList(0, Math.min(ROWS_MAX, volumes.size())))
+    for (BucketStatus.Volume volume : volumes.subList(0, Math.min(ROWS_MAX, volumes.size())))
       table.addRow(
-          one.volume(),
-          one.archive(),
-          one.points()
-              + (one.damagedPoints() == 0
+          volume.volume(),
+          volume.archive(),
+          volume.points()
+              + (volume.damagedPoints() == 0
                   ? ""
-                  : " (%d more damaged)".formatted(one.damagedPoints())),
-          one.newest().map(UnitFormat::time).orElse(null),
-          one.lockedUntil().map(UnitFormat::time).orElse(null),
-          UnitFormat.bytes(one.neededBytes()),
-          UnitFormat.bytes(one.expiredBytes()),
-          one.verified().map(UnitFormat::time).orElse(null));
+                  : " (%d more damaged)".formatted(volume.damagedPoints())),
+          volume.newest().map(UnitFormat::time).orElse(null),
+          volume.lockedUntil().map(UnitFormat::time).orElse(null),
+          UnitFormat.bytes(volume.neededBytes()),
+          UnitFormat.bytes(volume.expiredBytes()),
+          volume.verified().map(UnitFormat::time).orElse(null));
     int more = volumes.size() - ROWS_MAX;
     return table + (more > 0 ? "\nand %d more; to list all, add -o json".formatted(more) : "");
   }

@@ -69,10 +69,10 @@ final class StandaloneBucketCommands {
     void warn(PointIndex.Listing listing) {
       listing.unusable().stream()
           .limit(WARNINGS_MAX)
-          .forEach(one ->
+          .forEach(unusable ->
               shell.printProgress(
                   "a point that was uploaded at %s is unusable: %s"
-                      .formatted(UnitFormat.time(one.received()), one.reason())));
+                      .formatted(UnitFormat.time(unusable.received()), unusable.reason())));
       int more = listing.unusable().size() - WARNINGS_MAX;
       if (more > 0) shell.printProgress("%d more points are unusable".formatted(more));
     }
@@ -268,7 +268,7 @@ final class StandaloneBucketCommands {
       String next = "to see all points: backstay bucket points " + url;
       List<StoredPoint> points =
           listing.points().stream()
-              .filter(one -> series.map(one.record().series().id()::equals).orElse(true))
+              .filter(point -> series.map(point.record().series().id()::equals).orElse(true))
               .toList();
       if (points.isEmpty())
         throw new BackstayException(
@@ -276,10 +276,11 @@ final class StandaloneBucketCommands {
                 .next(next));
       if (which.isNewest()) {
         StoredPoint newest = points.getLast();
-        if (listing.unusable().stream().allMatch(one -> one.received().isBefore(newest.received())))
+        if (listing.unusable().stream()
+            .allMatch(unusable -> unusable.received().isBefore(newest.received())))
           return PointUploads.of(
               points.stream()
-                  .filter(one -> one.record().matches(newest.point()))
+                  .filter(point -> point.record().matches(newest.point()))
                   .findFirst()
                   .orElseThrow(),
               points);
@@ -308,10 +309,10 @@ final class StandaloneBucketCommands {
       }
       List<StoredPoint> found =
           points.stream()
-              .filter(one -> one.point().gid() == gid)
+              .filter(point -> point.point().gid() == gid)
               .sorted(Comparator.comparing(StoredPoint::received))
               .toList();
-      if (found.stream().map(one -> one.point().time()).distinct().count() == 1)
+      if (found.stream().map(point -> point.point().time()).distinct().count() == 1)
         return PointUploads.of(found.getFirst(), found);
       throw new BackstayException(
           ErrorInfo.of(ErrorCode.BAD_INPUT, "several different points have gid " + gid)

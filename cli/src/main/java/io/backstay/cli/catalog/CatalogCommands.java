@@ -198,11 +198,13 @@ public final class CatalogCommands {
       RaftFiles.Inspection newest = Collections.max(all, order);
       List<InspectResult> inspected =
           all.stream()
-              .map(one ->
-                  new InspectResult(one, one.mark().isPresent() && order.compare(one, newest) == 0))
+              .map(inspection ->
+                  new InspectResult(
+                      inspection,
+                      inspection.mark().isPresent() && order.compare(inspection, newest) == 0))
               .toList();
       shell.output().printList(inspected, () -> CatalogFormatter.formatInspections(inspected));
-      return all.stream().anyMatch(one -> one.damage().isPresent())
+      return all.stream().anyMatch(inspection -> inspection.damage().isPresent())
           ? ErrorCode.CORRUPT.exitCode()
           : 0;
     }

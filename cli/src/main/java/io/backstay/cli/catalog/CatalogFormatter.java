@@ -76,8 +76,8 @@ public final class CatalogFormatter {
     Table table =
         new Table("directory", "node", "last term", "last index", "revision", "voters", "newest");
     StringBuilder damage = new StringBuilder();
-    for (CatalogCommands.InspectResult one : all) {
-      RaftFiles.Inspection files = one.files();
+    for (CatalogCommands.InspectResult result : all) {
+      RaftFiles.Inspection files = result.files();
       table.addRow(
           files.directory(),
           files.id().orElse(null),
@@ -85,11 +85,11 @@ public final class CatalogFormatter {
           files.lastIndex(),
           files.mark().map(CatalogVersion::revision).orElse(null),
           files.voters().isEmpty() ? null : String.join(", ", files.voters()),
-          one.isNewest() ? "yes" : null);
+          result.isNewest() ? "yes" : null);
       files.damage().ifPresent(found -> damage.append("%n! damaged: %s".formatted(found)));
     }
     if (all.stream()
-            .flatMap(one -> one.files().mark().stream())
+            .flatMap(result -> result.files().mark().stream())
             .map(mark -> mark.history().id())
             .distinct()
             .count()

@@ -11,12 +11,12 @@ public final class DryRunFormatter {
   /** One line for each reason why the real command would be refused. */
   public static List<String> formatObstacles(List<ErrorInfo> obstacles) {
     return obstacles.stream()
-        .map(one ->
+        .map(error ->
             "! refused now: %s (%s)%s"
                 .formatted(
-                    UnitFormat.localizeTimes(one.message()),
-                    UnitFormat.localizeTimes(one.found()),
-                    one.next().isEmpty() ? "" : "; next: " + one.next()))
+                    UnitFormat.localizeTimes(error.message()),
+                    UnitFormat.localizeTimes(error.found()),
+                    error.next().isEmpty() ? "" : "; next: " + error.next()))
         .toList();
   }
 }

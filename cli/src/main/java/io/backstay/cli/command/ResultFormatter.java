@@ -201,7 +201,7 @@ public final class ResultFormatter {
                   .collect(Collectors.joining("\n"));
           case CommonSnapshotWorkflow.Result r ->
               r.snapshots().stream()
-                      .map(one -> format(one).orElseThrow() + "\n")
+                      .map(snapshot -> format(snapshot).orElseThrow() + "\n")
                       .collect(Collectors.joining())
                   + "to restore this instant, use for each volume: --at "
                   + r.time();
@@ -323,7 +323,7 @@ public final class ResultFormatter {
 
   private static String text(VerifyAllWorkflow.Result r) {
     List<String> lines = new ArrayList<>();
-    r.healed().forEach(one -> lines.add("healed: " + one));
+    r.healed().forEach(damage -> lines.add("healed: " + damage));
     String repaired =
         r.repaired() == 0 ? "" : r.repaired() + " places repaired from second copies or parity, ";
     lines.add(
@@ -473,7 +473,7 @@ public final class ResultFormatter {
 
   private static String warnings(List<String> warnings) {
     return warnings.stream()
-        .map(one -> "warning: " + UnitFormat.localizeTimes(one) + "\n")
+        .map(warning -> "warning: " + UnitFormat.localizeTimes(warning) + "\n")
         .collect(Collectors.joining());
   }
 

@@ -36,7 +36,7 @@ public final class DemoDirectory implements Closeable {
   /** The group's directory. Those of further hosts have this name with a suffix. */
   private static final String GROUP = "group";
 
-  private static final String KEPT = "kept";
+  private static final String KEEP_MARKER = "kept";
   private static final String PREFIX = "backstay-demo-";
   private static final long BYTES_NEEDED = 2500L << 20;
 
@@ -165,7 +165,8 @@ public final class DemoDirectory implements Closeable {
       if (!Files.isDirectory(demo, LinkOption.NOFOLLOW_LINKS)
           || !Files.getOwner(demo, LinkOption.NOFOLLOW_LINKS).getName().equals(user)) return false;
       String mark = Files.readString(demo.resolve(MARKER_FILE)).strip();
-      return !mark.equals(KEPT) && ProcessTable.ofThisHost().find(Long.parseLong(mark)).isEmpty();
+      return !mark.equals(KEEP_MARKER)
+          && ProcessTable.ofThisHost().find(Long.parseLong(mark)).isEmpty();
     } catch (IOException | NumberFormatException e) {
       return false;
     }
@@ -205,7 +206,7 @@ public final class DemoDirectory implements Closeable {
   @Override
   public void close() throws IOException {
     interrupted.close();
-    if (keep) Files.writeString(directory.resolve(MARKER_FILE), KEPT);
+    if (keep) Files.writeString(directory.resolve(MARKER_FILE), KEEP_MARKER);
     else clear();
   }
 }

@@ -29,7 +29,7 @@ final class DiagnosisFormatter {
     if (!diagnosis.unknown().isEmpty()) {
       lines.add("");
       lines.add("could not check:");
-      diagnosis.unknown().forEach(what -> lines.add("  " + UnitFormat.localizeTimes(what)));
+      diagnosis.unknown().forEach(check -> lines.add("  " + UnitFormat.localizeTimes(check)));
     }
     return String.join("\n", lines);
   }
@@ -44,20 +44,22 @@ final class DiagnosisFormatter {
                 finding.kind(),
                 finding.since().map(at -> " since " + UnitFormat.time(at)).orElse("")));
     for (String evidence : finding.evidence()) add(lines, "found", Optional.of(evidence));
-    for (Finding.RejectedRemedy one : finding.ruledOut())
-      add(lines, "not", Optional.of("%s: %s".formatted(one.remedy(), one.reason())));
+    for (Finding.RejectedRemedy remedy : finding.ruledOut())
+      add(lines, "not", Optional.of("%s: %s".formatted(remedy.remedy(), remedy.reason())));
     add(lines, "loses", finding.loses());
     add(lines, "first", finding.first());
     add(lines, "next", finding.next());
     List<Finding.Fallback> otherwise = finding.otherwise();
     if (!otherwise.isEmpty()) lines.add("  if it is permanently lost:");
-    for (Finding.Fallback one : otherwise.subList(0, Math.min(VOLUMES_MAX, otherwise.size())))
+    for (Finding.Fallback fallback : otherwise.subList(0, Math.min(VOLUMES_MAX, otherwise.size())))
       lines.add(
           "    %s: %s; loses: %s"
               .formatted(
-                  one.volume(),
-                  one.next().orElse(one.loses().isPresent() ? "no command helps" : "nothing to do"),
-                  one.loses().map(UnitFormat::localizeTimes).orElse("nothing")));
+                  fallback.volume(),
+                  fallback
+                      .next()
+                      .orElse(fallback.loses().isPresent() ? "no command helps" : "nothing to do"),
+                  fallback.loses().map(UnitFormat::localizeTimes).orElse("nothing")));
     if (otherwise.size() > VOLUMES_MAX)
       lines.add("    and %d more volumes: -o json".formatted(otherwise.size() - VOLUMES_MAX));
     return lines;

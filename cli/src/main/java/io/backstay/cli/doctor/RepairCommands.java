@@ -135,8 +135,8 @@ public final class RepairCommands {
       pools.requireOperator();
       var input = new NewCopiesWorkflow.Input(volumes, false);
       int exit = 0;
-      for (PoolStatus each : pools.list().value())
-        if (!repairNow(pools, each.archive())) exit = CommandError.EXIT_PARTIAL;
+      for (PoolStatus pool : pools.list().value())
+        if (!repairNow(pools, pool.archive())) exit = CommandError.EXIT_PARTIAL;
       List<HealWorkflow.Result> healed = new ArrayList<>();
       for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
       if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.WaitMode.DETACH));

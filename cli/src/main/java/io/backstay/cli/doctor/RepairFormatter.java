@@ -26,15 +26,18 @@ final class RepairFormatter {
   private static String copies(ReplicaRepairInfo info) {
     List<String> down =
         info.down().stream()
-            .filter(one -> one.role() == Role.ARCHIVE)
-            .map(one ->
-                one.server()
+            .filter(server -> server.role() == Role.ARCHIVE)
+            .map(server ->
+                server.server()
                     + " is down"
-                    + one.lastSeen().map(seen -> ", last seen " + UnitFormat.time(seen)).orElse(""))
+                    + server
+                        .lastSeen()
+                        .map(seen -> ", last seen " + UnitFormat.time(seen))
+                        .orElse(""))
             .toList();
     List<String> inFlight =
         info.inFlight().stream()
-            .map(one -> "%s from %s to %s".formatted(one.volume(), one.from(), one.to()))
+            .map(copy -> "%s from %s to %s".formatted(copy.volume(), copy.from(), copy.to()))
             .toList();
     List<String> lines = new ArrayList<>();
     lines.add(
@@ -49,7 +52,7 @@ final class RepairFormatter {
             info.queued() + inFlight.size() == 0
                 ? "-"
                 : remaining(info.bytesLeft(), info.secondsLeft())));
-    info.waiting().forEach(one -> lines.add("! " + NewCopyDiagnoser.describe(one)));
+    info.waiting().forEach(volumes -> lines.add("! " + NewCopyDiagnoser.describe(volumes)));
     return String.join("\n", lines);
   }
 

@@ -117,18 +117,18 @@ public final class DrillCommands {
     }
 
     private List<Drill.Result> rehearseLostFiles() throws Exception {
-      Optional<DrillKind> one = DrillKind.of(kind);
-      if (one.isEmpty() && !kind.equals("all"))
+      Optional<DrillKind> selected = DrillKind.of(kind);
+      if (selected.isEmpty() && !kind.equals("all"))
         throw new ParameterException(
             spec.commandLine(),
             "'%s' is not one of %s, %s, all"
                 .formatted(kind, String.join(", ", DrillKind.externalNames()), LeaderDrill.KIND));
       List<Drill.Result> results = new ArrayList<>();
-      for (DrillKind each : one.map(List::of).orElse(List.of(DrillKind.values())))
+      for (DrillKind kind : selected.map(List::of).orElse(List.of(DrillKind.values())))
         try (DemoDirectory place = place()) {
           Drill.Result result =
               new Drill(group(place), sizeBytes, shell.output()::printMessage)
-                  .run(each, Version.fullVersion());
+                  .run(kind, Version.fullVersion());
           write(result);
           results.add(result);
         }
@@ -284,14 +284,14 @@ public final class DrillCommands {
           + " drill run all";
     Table table =
         new Table("failure", "time", "found after", "recovered after", "longest wait", "compared");
-    for (Drill.Result one : results)
+    for (Drill.Result result : results)
       table.addRow(
-          one.kind(),
-          UnitFormat.time(one.time()),
-          UnitFormat.seconds(one.diagnosisSeconds()),
-          UnitFormat.seconds(one.recoverySeconds()),
-          UnitFormat.seconds(one.longestWaitSeconds()),
-          UnitFormat.bytes(one.bytesCompared()) + ", equal");
+          result.kind(),
+          UnitFormat.time(result.time()),
+          UnitFormat.seconds(result.diagnosisSeconds()),
+          UnitFormat.seconds(result.recoverySeconds()),
+          UnitFormat.seconds(result.longestWaitSeconds()),
+          UnitFormat.bytes(result.bytesCompared()) + ", equal");
     return table.toString();
   }
 
@@ -306,16 +306,16 @@ public final class DrillCommands {
             "point was",
             "compared",
             "release");
-    for (PointClient.DrillResult one : results)
+    for (PointClient.DrillResult result : results)
       table.addRow(
-          one.volume(),
-          UnitFormat.time(one.time()),
-          one.archive(),
-          one.host(),
-          UnitFormat.seconds(one.recoverySeconds()),
-          DurationFormatter.format((long) one.ageSeconds()) + " old",
-          UnitFormat.bytes(one.bytesCompared()) + ", equal",
-          one.release());
+          result.volume(),
+          UnitFormat.time(result.time()),
+          result.archive(),
+          result.host(),
+          UnitFormat.seconds(result.recoverySeconds()),
+          DurationFormatter.format((long) result.ageSeconds()) + " old",
+          UnitFormat.bytes(result.bytesCompared()) + ", equal",
+          result.release());
     return table.toString();
   }
 }

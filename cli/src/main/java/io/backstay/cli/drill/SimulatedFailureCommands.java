@@ -60,7 +60,8 @@ final class SimulatedFailureCommands {
       return String.join(
           "\n",
           simulated.stream()
-              .map(one -> "%s until %s".formatted(one.description(), UnitFormat.time(one.until())))
+              .map(failure ->
+                  "%s until %s".formatted(failure.description(), UnitFormat.time(failure.until())))
               .toList());
     }
   }

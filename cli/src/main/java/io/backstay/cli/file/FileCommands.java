@@ -129,12 +129,12 @@ public final class FileCommands {
 
     private static String partitions(Result result) {
       Table table = new Table("partition", "size", "content", "label");
-      for (Partition one : result.partitions())
+      for (Partition partition : result.partitions())
         table.addRow(
-            one.name(),
-            UnitFormat.bytes(one.sizeBytes()),
-            one.type().orElse(null),
-            one.label().orElse(null));
+            partition.name(),
+            UnitFormat.bytes(partition.sizeBytes()),
+            partition.type().orElse(null),
+            partition.label().orElse(null));
       return table.toString();
     }
 

@@ -82,7 +82,9 @@ public final class DownCommand extends ShellCommand {
   private DisksInUse usedDisks(GroupController group, GroupFile file)
       throws IOException, InterruptedException {
     List<ServerRecord> running =
-        file.servers().stream().filter(one -> group.findProcess(one.name()).isPresent()).toList();
+        file.servers().stream()
+            .filter(server -> group.findProcess(server.name()).isPresent())
+            .toList();
     return shell
         .localGroup()
         .client(file)

@@ -47,7 +47,7 @@ public final class LogCommand extends ShellCommand {
     all.addAll(others.value());
     // With several catalog nodes, a command is logged on each of their hosts.
     Set<List<Object>> seen = new HashSet<>();
-    all.removeIf(one -> !seen.add(List.of(one.at(), one.user(), one.command())));
+    all.removeIf(audit -> !seen.add(List.of(audit.at(), audit.user(), audit.command())));
     all.sort(Comparator.comparing(AuditEntry::at));
     List<AuditEntry> newest = all.subList(Math.max(0, all.size() - last), all.size());
     shell.output().printList(newest, () -> text(newest));
@@ -56,9 +56,13 @@ public final class LogCommand extends ShellCommand {
 
   static String text(List<AuditEntry> commands) {
     Table table = new Table("time", "user", "host", "result", "command");
-    for (AuditEntry one : commands)
+    for (AuditEntry audit : commands)
       table.addRow(
-          UnitFormat.time(one.at()), one.user(), one.host(), result(one.exit()), one.command());
+          UnitFormat.time(audit.at()),
+          audit.user(),
+          audit.host(),
+          result(audit.exit()),
+          audit.command());
     return commands.isEmpty() ? "no changes have been made yet" : table.toString();
   }
 

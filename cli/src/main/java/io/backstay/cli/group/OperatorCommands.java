@@ -198,7 +198,7 @@ public final class OperatorCommands {
       List<OperatorInfo> all =
           new OperatorStore(shell.layout())
               .list(group.group()).operators().entrySet().stream()
-                  .map(one -> new OperatorInfo(one.getKey(), one.getValue()))
+                  .map(entry -> new OperatorInfo(entry.getKey(), entry.getValue()))
                   .toList();
       shell.output().printList(all, () -> text(all));
       return 0;
@@ -206,11 +206,11 @@ public final class OperatorCommands {
 
     private static String text(List<OperatorInfo> all) {
       Table table = new Table("operator", "key for connections", "key for signatures");
-      for (OperatorInfo one : all)
+      for (OperatorInfo operator : all)
         table.addRow(
-            one.operator(),
-            one.keys().getFirst().substring(0, 16),
-            one.keys().getLast().substring(0, 16));
+            operator.operator(),
+            operator.keys().getFirst().substring(0, 16),
+            operator.keys().getLast().substring(0, 16));
       return table.toString();
     }
   }

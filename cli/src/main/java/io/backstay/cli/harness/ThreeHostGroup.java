@@ -93,7 +93,7 @@ public final class ThreeHostGroup {
 
   private ScratchGroup hostOf(String server) {
     return hosts.stream()
-        .filter(one -> one.findProcess(server).isPresent())
+        .filter(group -> group.findProcess(server).isPresent())
         .findFirst()
         .orElseThrow();
   }

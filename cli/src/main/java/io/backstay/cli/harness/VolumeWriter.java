@@ -56,8 +56,8 @@ public final class VolumeWriter implements AutoCloseable {
    * @param seed seed of the content; 0 for zeroes
    */
   record WrittenExtent(int sector, int sectors, long seed) {
-    boolean contains(int one) {
-      return sector <= one && one < sector + sectors;
+    boolean contains(int address) {
+      return sector <= address && address < sector + sectors;
     }
 
     byte[] content() {

@@ -191,11 +191,11 @@ public final class InviteHostCommand extends ShellCommand {
         (role, count) -> Math.max(0, count - Collections.frequency(present.values(), role)));
     Optional<Invitation> unused =
         Invitation.find(layout, host)
-            .filter(one -> one.key().isEmpty())
-            .filter(one ->
+            .filter(invitation -> invitation.key().isEmpty())
+            .filter(invitation ->
                 requested.entrySet().stream()
                     .allMatch(role ->
-                        Collections.frequency(one.servers().values(), role.getKey())
+                        Collections.frequency(invitation.servers().values(), role.getKey())
                             == role.getValue()
                                 + Collections.frequency(present.values(), role.getKey())));
     return unused.isPresent()

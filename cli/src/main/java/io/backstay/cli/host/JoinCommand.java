@@ -335,7 +335,7 @@ public final class JoinCommand extends ShellCommand {
                 .flatMap(file -> file.servers().stream())
                 .filter(value ->
                     hostBootstrap.others().stream()
-                        .anyMatch(one -> one.name().equals(value.name())))
+                        .anyMatch(server -> server.name().equals(value.name())))
                 .toList());
     // A node that was removed may still have its record.
     servers.removeIf(server -> server.role() == Role.CATALOG);
@@ -405,7 +405,7 @@ public final class JoinCommand extends ShellCommand {
                 .attempted("connect to the other hosts in both directions")
                 .found(
                     unreached.entrySet().stream()
-                        .map(one -> one.getKey() + ": " + one.getValue())
+                        .map(entry -> entry.getKey() + ": " + entry.getValue())
                         .collect(Collectors.joining("\n")))
                 .next("open these ports in the firewalls; then repeat the command"))
         .withExitCode(CommandError.EXIT_PARTIAL);

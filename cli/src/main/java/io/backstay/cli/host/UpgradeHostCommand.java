@@ -87,7 +87,8 @@ final class UpgradeHostCommand extends ShellCommand {
     List<ServerRecord> outdated =
         group.servers().stream()
             .filter(server ->
-                all.stream().anyMatch(one -> one.name().equals(server.name()) && isOutdated(one)))
+                all.stream()
+                    .anyMatch(listed -> listed.name().equals(server.name()) && isOutdated(listed)))
             .toList();
     List<String> names = outdated.stream().map(ServerRecord::name).toList();
     DisksInUse used = client.servers().disksInUse(outdated, DisksInUse.OutageKind.RESTART);
@@ -155,7 +156,7 @@ final class UpgradeHostCommand extends ShellCommand {
     String catalog = group.firstCatalogNode().name();
     if (nodes.isPresent()) requireNextNode(group, all, nodes.get(), error);
     else if (!group.isFirstHost()
-        && all.stream().anyMatch(one -> one.name().equals(catalog) && isOutdated(one)))
+        && all.stream().anyMatch(server -> server.name().equals(catalog) && isOutdated(server)))
       throw new BackstayException(
           error
               .found(
@@ -200,7 +201,8 @@ final class UpgradeHostCommand extends ShellCommand {
             .filter(node ->
                 !isFollower
                     && all.stream()
-                        .anyMatch(one -> one.name().equals(node.name()) && isOutdated(one)))
+                        .anyMatch(
+                            server -> server.name().equals(node.name()) && isOutdated(server)))
             .sorted(Comparator.comparing(node -> node.role() == CatalogStatus.RaftRole.LEADER))
             .map(CatalogStatus.Node::host)
             .toList();

@@ -335,13 +335,13 @@ public final class KitCommands {
       char[] typed = passphrase.read(shell, "read " + files.getFirst());
       List<OpenedKit> opened = new ArrayList<>();
       Optional<BackstayException> refused = Optional.empty();
-      for (Path one : files) {
+      for (Path path : files) {
         try {
-          byte[] content = AtomicFiles.read(one.equals(file) ? one.toRealPath() : one);
+          byte[] content = AtomicFiles.read(path.equals(file) ? path.toRealPath() : path);
           KitKey key = RecoveryKit.deriveKey(content, typed);
           OpenedKit candidate =
               new OpenedKit(
-                  one.toString(), Optional.of(one), key, RecoveryKit.decrypt(content, key));
+                  path.toString(), Optional.of(path), key, RecoveryKit.decrypt(content, key));
           boolean isSameGroup =
               opened.isEmpty()
                   || candidate.kit().groupId().equals(opened.getFirst().kit().groupId());
@@ -349,12 +349,12 @@ public final class KitCommands {
         } catch (BackstayException e) {
           // If the user specified this kit, do not fall back: other kits may belong to another
           // group.
-          if (one.equals(file)) throw e;
+          if (path.equals(file)) throw e;
           if (refused.isEmpty()) refused = Optional.of(e);
         }
       }
       return opened.stream()
-          .max(Comparator.comparing(one -> one.kit().createdAt()))
+          .max(Comparator.comparing(kit -> kit.kit().createdAt()))
           .orElseThrow(refused::orElseThrow);
     }
   }

@@ -133,16 +133,16 @@ public final class ExportCommands {
       if (open.isEmpty()) return "no exports";
       Table table =
           new Table("export", "volume", "gid", "writable", "archive", "host", "since", "nbd");
-      for (ExportClient.ExportSummary one : open) {
+      for (ExportClient.ExportSummary export : open) {
         table.addRow(
-            one.name(),
-            one.volume(),
-            one.gid(),
-            one.writable() ? "yes" : "no",
-            one.archive(),
-            hosts.get(one.archive()),
-            UnitFormat.time(one.since()),
-            one.error().or(one::nbdUri).orElse(null));
+            export.name(),
+            export.volume(),
+            export.gid(),
+            export.writable() ? "yes" : "no",
+            export.archive(),
+            hosts.get(export.archive()),
+            UnitFormat.time(export.since()),
+            export.error().or(export::nbdUri).orElse(null));
       }
       return table.toString();
     }

@@ -36,8 +36,8 @@ final class RunFormatter {
     line(text, "progress", run.progress().map(RunFormatter::progressText));
     line(text, "operation", run.operation().map(id -> id + " at " + run.server().orElse("?")));
     run.waiting()
-        .forEach(
-            one -> text.append(NEW_LINE + "  waiting for " + UnitFormat.localizeTimes(one.text())));
+        .forEach(reason ->
+            text.append(NEW_LINE + "  waiting for " + UnitFormat.localizeTimes(reason.text())));
     line(text, "alarm", run.alarm());
     run.flags().forEach(flag -> line(text, "flag", Optional.of(flag.toString())));
     line(

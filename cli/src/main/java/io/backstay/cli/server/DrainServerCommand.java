@@ -60,9 +60,11 @@ public final class DrainServerCommand extends ShellCommand {
   private String text(List<DrainPreview> previews) {
     if (previews.isEmpty()) return "no volumes depend on " + server;
     List<String> lines = new ArrayList<>();
-    for (DrainPreview one : previews)
+    for (DrainPreview preview : previews)
       lines.add(
-          one.problem() == null ? one.step() : "! %s: %s".formatted(one.volume(), one.problem()));
+          preview.problem() == null
+              ? preview.step()
+              : "! %s: %s".formatted(preview.volume(), preview.problem()));
     return String.join("\n", lines);
   }
 }

@@ -44,7 +44,7 @@ public final class RemoveServerCommand extends ShellCommand {
             text.append(
                 "; its files are still in %s; delete them when you no longer need them"
                     .formatted(files)));
-    result.stillRunning().forEach(one -> text.append("\n! still running: ").append(one));
+    result.stillRunning().forEach(process -> text.append("\n! still running: ").append(process));
     return text.toString();
   }
 }

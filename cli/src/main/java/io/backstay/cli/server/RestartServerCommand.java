@@ -51,7 +51,7 @@ public final class RestartServerCommand extends ShellCommand {
         names.isEmpty() ? outdatedLocalServers(client.status().reportWithVolumes(), file) : names;
     for (String name : wanted) requireLocal(file, name);
     List<ServerRecord> records =
-        file.servers().stream().filter(one -> wanted.contains(one.name())).toList();
+        file.servers().stream().filter(server -> wanted.contains(server.name())).toList();
     if (!yes)
       new ConfirmationPrompt(shell)
           .confirmDisconnect(

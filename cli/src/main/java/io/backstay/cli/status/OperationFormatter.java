@@ -14,33 +14,33 @@ final class OperationFormatter {
 
   static List<String> lines(List<CurrentOperation> operations, Instant now) {
     List<String> lines = new ArrayList<>();
-    operations.stream().limit(LINES_MAX).forEach(one -> lines.add(line(one, now)));
+    operations.stream().limit(LINES_MAX).forEach(operation -> lines.add(line(operation, now)));
     int more = operations.size() - LINES_MAX;
     if (more > 0) lines.add("and %d more: %s".formatted(more, ALL));
     return lines;
   }
 
-  private static String line(CurrentOperation one, Instant now) {
-    if (one.waiting().isPresent())
+  private static String line(CurrentOperation operation, Instant now) {
+    if (operation.waiting().isPresent())
       return "! %s: %s on %s is waiting for %s; see %s"
           .formatted(
-              one.volume(),
-              one.kind(),
-              one.server(),
-              UnitFormat.localizeTimes(one.waiting().get().text()),
+              operation.volume(),
+              operation.kind(),
+              operation.server(),
+              UnitFormat.localizeTimes(operation.waiting().get().text()),
               ALL);
     return "running: %s of %s at %s%s%s"
         .formatted(
-            one.kind(),
-            one.volume(),
-            one.server(),
-            progressText(one),
-            one.since().map(since -> ", since " + UnitFormat.time(since, now)).orElse(""));
+            operation.kind(),
+            operation.volume(),
+            operation.server(),
+            progressText(operation),
+            operation.since().map(since -> ", since " + UnitFormat.time(since, now)).orElse(""));
   }
 
-  private static String progressText(CurrentOperation one) {
-    long total = one.bytesTotal().orElse(0L);
-    if (total <= 0) return one.step().map(step -> ", " + step).orElse("");
-    return ", %d %%".formatted(Math.clamp(one.bytesDone().orElse(0L) * 100 / total, 0, 100));
+  private static String progressText(CurrentOperation operation) {
+    long total = operation.bytesTotal().orElse(0L);
+    if (total <= 0) return operation.step().map(step -> ", " + step).orElse("");
+    return ", %d %%".formatted(Math.clamp(operation.bytesDone().orElse(0L) * 100 / total, 0, 100));
   }
 }

@@ -175,7 +175,7 @@ public final class StatusCommand extends ShellCommand {
     int deleted = report.deleted().size();
     report.deleted().stream()
         .limit(DELETED_MAX)
-        .forEach(one -> text.append("\n").append(describeDeleted(one)));
+        .forEach(trash -> text.append("\n").append(describeDeleted(trash)));
     if (deleted > DELETED_MAX)
       text.append("\nand %d more: backstay volume list --deleted".formatted(deleted - DELETED_MAX));
     List<String> operations = OperationFormatter.lines(report.operations(), report.time());
@@ -200,17 +200,17 @@ public final class StatusCommand extends ShellCommand {
     return Optional.of(line.toString());
   }
 
-  private static String describeDeleted(TrashEntry one) {
+  private static String describeDeleted(TrashEntry trash) {
     return "deleted: %s%s, %s kept on %s until %s; to recover it: backstay %s undelete %s%s"
         .formatted(
-            one.volume(),
-            one.gid().map(gid -> " point " + gid).orElse(""),
-            one.storedBytes().map(UnitFormat::bytes).orElse("its points"),
-            one.archive(),
-            UnitFormat.time(one.until()),
-            one.gid().isPresent() ? "point" : "volume",
-            one.copy(),
-            one.gid().map(gid -> " --gid " + gid).orElse(""));
+            trash.volume(),
+            trash.gid().map(gid -> " point " + gid).orElse(""),
+            trash.storedBytes().map(UnitFormat::bytes).orElse("its points"),
+            trash.archive(),
+            UnitFormat.time(trash.until()),
+            trash.gid().isPresent() ? "point" : "volume",
+            trash.copy(),
+            trash.gid().map(gid -> " --gid " + gid).orElse(""));
   }
 
   private static String state(StatusReport.State state, Optional<Instant> since) {
@@ -232,7 +232,7 @@ public final class StatusCommand extends ShellCommand {
                     UnitFormat.bytes(
                         volumes.stream().mapToLong(StatusReport.Volume::sizeBytes).sum()),
                     counts.entrySet().stream()
-                        .map(one -> one.getValue() + " " + one.getKey().description())
+                        .map(entry -> entry.getValue() + " " + entry.getKey().description())
                         .collect(Collectors.joining(", "))));
     if (urgent.isEmpty()) text.append("no volume needs attention\n");
     else

@@ -60,13 +60,13 @@ public final class CheckTemporalCommand extends ShellCommand {
 
   private static String text(List<TemporalValidator.Finding> findings) {
     return findings.stream()
-        .map(one ->
+        .map(finding ->
             "%s %-17s  %s%s"
                 .formatted(
-                    one.isOk() ? " " : "!",
-                    one.part().name().toLowerCase(Locale.ROOT).replace('_', ' '),
-                    one.found(),
-                    one.next().map(next -> "%n    next: %s".formatted(next)).orElse("")))
+                    finding.isOk() ? " " : "!",
+                    finding.part().name().toLowerCase(Locale.ROOT).replace('_', ' '),
+                    finding.found(),
+                    finding.next().map(next -> "%n    next: %s".formatted(next)).orElse("")))
         .collect(Collectors.joining("\n"));
   }
 }

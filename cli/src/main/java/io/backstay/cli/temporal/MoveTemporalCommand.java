@@ -121,11 +121,12 @@ public final class MoveTemporalCommand extends ShellCommand {
     for (int tries = 1; ; tries++) {
       Optional<TemporalValidator.Finding> bad =
           shell.localGroup().checkTemporal(access, place.namespace()).stream()
-              .filter(one -> !one.isOk())
+              .filter(finding -> !finding.isOk())
               .findFirst();
       if (bad.isEmpty() && (tries > 1 || !group.isFirstHost())) return;
       boolean isHopeless =
-          bad.filter(one -> one.part() == TemporalValidator.CheckKind.CONNECTION).isPresent()
+          bad.filter(finding -> finding.part() == TemporalValidator.CheckKind.CONNECTION)
+                  .isPresent()
               || !group.isFirstHost()
               || tries == READY_TRIES_MAX;
       if (isHopeless) throw notReadyError(place, bad.orElseThrow());

@@ -37,7 +37,7 @@ public final class PartialResultWarning {
                         : "refused or did not answer"),
             attempted,
             missing.entrySet().stream()
-                .map(one -> one.getKey() + ": " + one.getValue())
+                .map(entry -> entry.getKey() + ": " + entry.getValue())
                 .collect(Collectors.joining("; ")),
             "check the servers with 'backstay status', then try again");
     output.printError(commandError);

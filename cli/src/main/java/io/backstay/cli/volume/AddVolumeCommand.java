@@ -229,7 +229,7 @@ public final class AddVolumeCommand extends ShellCommand {
           "--log cannot be used with several volumes: each" + " volume needs its own log");
     GroupFile group = shell.group();
     List<AddVolumeWorkflow.Input> inputs =
-        volumes.stream().map(one -> input(group, wanted, one)).toList();
+        volumes.stream().map(argument -> input(group, wanted, argument)).toList();
     boolean isSeveral = inputs.size() > 1 || !devices.isEmpty();
     if (attach && (isSeveral || wanted != VolumeKind.LOGGED))
       throw new IllegalArgumentException("--attach takes a single logged volume");
@@ -332,8 +332,10 @@ public final class AddVolumeCommand extends ShellCommand {
                 });
     List<VolumeClient.AddFailure> failed = result.failed();
     if (isText)
-      failed.forEach(one ->
-          shell.output().printMessage(one.volume() + ": " + Output.formatFailure(one.error())));
+      failed.forEach(failure ->
+          shell
+              .output()
+              .printMessage(failure.volume() + ": " + Output.formatFailure(failure.error())));
     print(result, AddVolumeCommand::text);
     if (failed.isEmpty()) return 0;
     return failed.size() < inputs.size()

@@ -52,16 +52,16 @@ final class ListVolumesCommand extends ShellCommand {
     if (deleted.isEmpty()) return "nothing was deleted in the last 7 days";
     Table table =
         new Table("volume", "point", "archive", "deleted", "until", "name now", "time", "stored");
-    for (TrashEntry one : deleted)
+    for (TrashEntry trash : deleted)
       table.addRow(
-          one.volume(),
-          one.gid().map(Object::toString).orElse("all"),
-          one.archive(),
-          UnitFormat.time(one.deleted()),
-          UnitFormat.time(one.until()),
-          one.gid().isPresent() ? null : one.copy(),
-          one.newestPoint().map(UnitFormat::time).orElse(null),
-          one.storedBytes().map(UnitFormat::bytes).orElse(null));
+          trash.volume(),
+          trash.gid().map(Object::toString).orElse("all"),
+          trash.archive(),
+          UnitFormat.time(trash.deleted()),
+          UnitFormat.time(trash.until()),
+          trash.gid().isPresent() ? null : trash.copy(),
+          trash.newestPoint().map(UnitFormat::time).orElse(null),
+          trash.storedBytes().map(UnitFormat::bytes).orElse(null));
     return table.toString();
   }
 }

@@ -38,11 +38,11 @@ record VolumeArgument(String name, Optional<String> device) {
             ? names.stream().map(name -> new VolumeArgument(name, device)).toList()
             : devices.stream().map(VolumeArgument::ofDevice).toList();
     Set<String> taken = new HashSet<>();
-    for (VolumeArgument one : all)
-      if (!taken.add(one.name))
+    for (VolumeArgument argument : all)
+      if (!taken.add(argument.name))
         throw new IllegalArgumentException(
             "two volumes would be named '%s'; to choose names, use --devices NAME=PATH"
-                .formatted(one.name));
+                .formatted(argument.name));
     return all;
   }
 

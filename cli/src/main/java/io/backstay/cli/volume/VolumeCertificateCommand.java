@@ -161,13 +161,14 @@ final class VolumeCertificateCommand extends ShellCommand {
                 String.join(", ", result.volumes.stream().map(VolumeAccess::volume).toList()),
                 UnitFormat.time(result.validUntil),
                 files.directory()));
-    for (VolumeAccess one : result.volumes) {
+    for (VolumeAccess access : result.volumes) {
       lines.add(
-          one.nbdUri
+          access
+              .nbdUri
               .map(uri -> "  nbdinfo '" + uri + "'")
               .orElse(
                   "  %s is served only on a Unix socket: nbdListen is not set in its storage server's configuration"
-                      .formatted(one.volume)));
+                      .formatted(access.volume)));
     }
     return String.join("\n", lines);
   }

@@ -134,7 +134,7 @@ public final class VolumeCommands {
 
     private static String text(VolumeSettings settings) {
       return settings.displayValues().entrySet().stream()
-          .map(one -> one.getKey() + " " + one.getValue())
+          .map(entry -> entry.getKey() + " " + entry.getValue())
           .collect(Collectors.joining("; "));
     }
 

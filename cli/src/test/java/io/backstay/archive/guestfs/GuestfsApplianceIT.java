@@ -1,6 +1,6 @@
 package io.backstay.archive.guestfs;
 
-import static io.backstay.archive.guestfs.ServedDisk.get;
+import static io.backstay.archive.guestfs.ServedDisk.extract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -150,8 +150,9 @@ class GuestfsApplianceIT {
   private static List<ProcessHandle> vms() {
     return ProcessHandle.current()
         .descendants()
-        .filter(one ->
-            one.info()
+        .filter(handle ->
+            handle
+                .info()
                 .commandLine()
                 .orElse("")
                 .matches(".*qemu-system.*backstay-files-appliance.*"))
@@ -179,7 +180,7 @@ class GuestfsApplianceIT {
 
   @Test
   void theLogOfXfsOnLvmIsReplayed(@TempDir Path to) throws Exception {
-    assertThat(get(files, "etc/fstab", to).problem()).isEmpty();
+    assertThat(extract(files, "etc/fstab", to).problem()).isEmpty();
     assertThat(to.resolve("fstab")).hasContent("new");
   }
 
@@ -201,14 +202,14 @@ class GuestfsApplianceIT {
   void aLogicalVolumeThatIsPartlyOnAnotherDiskIsNotRead() {
     assertRefused(ErrorCode.UNSUPPORTED, files, "", "vg/wide");
     assertThat(files.partitions())
-        .filteredOn(one -> one.name().equals("vg/wide"))
+        .filteredOn(partition -> partition.name().equals("vg/wide"))
         .extracting(Partition::type)
         .containsExactly(Optional.of("incomplete"));
   }
 
   @Test
   void ext4WithInlineDataIsRead(@TempDir Path to) throws Exception {
-    get(files, "inline", to);
+    extract(files, "inline", to);
     assertThat(to.resolve("inline")).hasContent("x".repeat(100));
   }
 
@@ -221,7 +222,7 @@ class GuestfsApplianceIT {
 
   @Test
   void linksHolesModesAndTimesAreRestored(@TempDir Path to) throws Exception {
-    assertThat(get(files, "data", to).problem()).isEmpty();
+    assertThat(extract(files, "data", to).problem()).isEmpty();
     String describe =
         "cd \"$1\" && find data ! -type p -printf '%p %M %T@ %l' \\( -type f -printf ' %n %s' -o -true \\) -printf '\\n' | sort";
     assertThat(programRunner.run("sh", "-c", describe, "sh", to.toString()))
@@ -237,7 +238,7 @@ class GuestfsApplianceIT {
 
   @Test
   void linksInAPathStayInTheGuest(@TempDir Path to) throws Exception {
-    get(files, "top/lib/os-release", to);
+    extract(files, "top/lib/os-release", to);
     assertThat(to.resolve("os-release")).hasContent("guest");
     assertRefused(ErrorCode.NOT_FOUND, files, "top/script", "vg/root");
     assertRefused(ErrorCode.NOT_FOUND, files, "loop/file", "vg/root");
@@ -249,19 +250,19 @@ class GuestfsApplianceIT {
     assertThat(lookupResult.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrderElementsOf(NAMES);
-    get(files, "names", to);
+    extract(files, "names", to);
     programRunner.run("diff", "-r", directory + "/tree/names", to + "/names");
     for (String name : NAMES)
-      assertThat(get(files, "names/" + name, to).bytes())
+      assertThat(extract(files, "names/" + name, to).bytes())
           .as(name)
           .isEqualTo(GuestPaths.encode(name).length);
   }
 
   @Test
   void aFileWithAWrongChecksumIsLeftOut(@TempDir Path to) throws Exception {
-    assertThat(get(files, "anna", to).problem()).get().asString().contains("anna/bad");
+    assertThat(extract(files, "anna", to).problem()).get().asString().contains("anna/bad");
     assertThat(to.resolve("anna.incomplete").toFile().list()).containsExactly("good");
-    assertThatThrownBy(() -> get(files, "anna/bad", to)).hasMessageContaining("anna/bad");
+    assertThatThrownBy(() -> extract(files, "anna/bad", to)).hasMessageContaining("anna/bad");
   }
 
   @Test
@@ -283,7 +284,7 @@ class GuestfsApplianceIT {
     List<ProcessHandle> second;
     try (ServedDisk other = new ServedDisk(directory.resolve("other"), fileSystems)) {
       FileSink leaving =
-          new Leaving(() -> {
+          new AbortingSink(() -> {
             assertRefused(ErrorCode.BUSY, other.files, "etc", null);
             assertThatCode(() -> files.find("etc", "vg/root", 1000)).doesNotThrowAnyException();
           });
@@ -306,12 +307,12 @@ class GuestfsApplianceIT {
     qemu.parent().orElseThrow().destroyForcibly();
     qemu.onExit().get();
 
-    get(files, "etc/fstab", to);
+    extract(files, "etc/fstab", to);
     assertThat(to.resolve("fstab")).hasContent("new");
   }
 
   /** Does something else in the middle of a copy, and then gives up. */
-  private record Leaving(Runnable meanwhile) implements FileSink {
+  private record AbortingSink(Runnable meanwhile) implements FileSink {
     @Override
     public void begin(FileEntry entry, int mode) throws IOException {
       meanwhile.run();

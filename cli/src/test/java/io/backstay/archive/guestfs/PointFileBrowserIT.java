@@ -1,6 +1,6 @@
 package io.backstay.archive.guestfs;
 
-import static io.backstay.archive.guestfs.ServedDisk.get;
+import static io.backstay.archive.guestfs.ServedDisk.extract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
@@ -15,8 +15,8 @@ import io.backstay.files.Partition;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.seam.Env;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.Prerequisites;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PointFileBrowserIT {
   private static final int MIB = 1 << 20;
-  private static final int DAMAGED = Sample.isSoak() ? 60 : 2;
+  private static final int DAMAGED = CaseSampler.isSoak() ? 60 : 2;
   private static final long[] STARTS = {MIB, 33L * MIB, 65L * MIB};
 
   private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
@@ -161,14 +161,14 @@ class PointFileBrowserIT {
   @Test
   void filesAndDirectoriesAreRestoredUnchanged() throws Exception {
     Path to = directory.resolve("found/here");
-    assertThat(get(files, "etc/fstab", to).problem()).isEmpty();
+    assertThat(extract(files, "etc/fstab", to).problem()).isEmpty();
     assertThat(to.resolve("fstab")).hasContent("UUID=1 / ext4\n");
-    FileExtractor.CopyResult etc = get(files, "etc", to);
+    FileExtractor.CopyResult etc = extract(files, "etc", to);
     assertThat(etc.files()).isEqualTo(2);
     assertThat(etc.bytes()).isEqualTo(300_014);
     assertThat(Files.readSymbolicLink(to.resolve("etc/link"))).isEqualTo(Path.of("/etc/fstab"));
     assertThat(Files.getOwner(to.resolve("etc/ssh/key"))).isEqualTo(Files.getOwner(to));
-    get(files, "home/Grüße an alle", to);
+    extract(files, "home/Grüße an alle", to);
     assertThat(to.resolve("Grüße an alle")).isEmptyDirectory();
     assertThat(to.toFile().list()).containsExactlyInAnyOrder("fstab", "etc", "Grüße an alle");
   }
@@ -177,8 +177,8 @@ class PointFileBrowserIT {
   void linksToLinksAreCopiedAndLinksInPathsAreFollowed() throws Exception {
     Path to = directory.resolve("linked");
 
-    assertThat(get(files, "lib/certs", to).problem()).isEmpty();
-    get(files, "home/certs/ca.crt", to);
+    assertThat(extract(files, "lib/certs", to).problem()).isEmpty();
+    extract(files, "home/certs/ca.crt", to);
 
     for (String name : List.of("0.0", "x.0"))
       assertThat(Files.readSymbolicLink(to.resolve("certs").resolve(name)))
@@ -192,7 +192,7 @@ class PointFileBrowserIT {
   @Test
   void hardLinksAndTheTimesOfLinksAreRestored() throws Exception {
     Path to = directory.resolve("hard");
-    get(files, "usr/lib", to);
+    extract(files, "usr/lib", to);
     assertThat(Files.isSameFile(to.resolve("lib/same.crt"), to.resolve("lib/certs/ca.crt")))
         .isTrue();
     assertThat(to.resolve("lib/same.crt")).hasContent("certificate");
@@ -233,9 +233,9 @@ class PointFileBrowserIT {
     programRunner.run("mkfs.ext4", "-q", "-d", tree.toString(), disk.toString());
     Path to = directory.resolve("from-hostile");
     try (ServedDisk one = new ServedDisk(disk)) {
-      assertThat(get(one.files, "d", to).problem()).isEmpty();
+      assertThat(extract(one.files, "d", to).problem()).isEmpty();
       for (String name : List.of("-x", "@x", "*", " a = b ", "a\\b", "latin\uefe9"))
-        assertThat(get(one.files, "d/" + name, to.resolve("single")).bytes())
+        assertThat(extract(one.files, "d/" + name, to.resolve("single")).bytes())
             .as(name)
             .isEqualTo(GuestPaths.encode(name).length);
     }
@@ -251,7 +251,7 @@ class PointFileBrowserIT {
     programRunner.run("debugfs", "-w", "-R", "sif /etc/fstab block[0] 0", disk.toString());
     Path to = directory.resolve("rest");
     try (ServedDisk one = new ServedDisk(disk)) {
-      assertThat(get(one.files, "", to).problem()).get().asString().contains("etc/fstab");
+      assertThat(extract(one.files, "", to).problem()).get().asString().contains("etc/fstab");
     }
     assertThat(to.resolve("root.incomplete/etc/fstab")).doesNotExist();
     assertThat(to.resolve("root.incomplete/usr/lib/certs/ca.crt")).hasContent("certificate");
@@ -269,7 +269,7 @@ class PointFileBrowserIT {
     Path to = directory.resolve("from-4kn");
 
     try (ServedDisk one = new ServedDisk(disk)) {
-      get(one.files, "etc/fstab", to);
+      extract(one.files, "etc/fstab", to);
     }
 
     assertThat(to.resolve("fstab")).hasContent("UUID=1 / ext4\n");
@@ -294,7 +294,7 @@ class PointFileBrowserIT {
     Path to = directory.resolve("from-" + kind);
 
     try (ServedDisk one = new ServedDisk(disk)) {
-      assertThat(get(one.files, "home", to).problem())
+      assertThat(extract(one.files, "home", to).problem())
           .get()
           .asString()
           .contains("skipped", "home/nnn");
@@ -324,7 +324,7 @@ class PointFileBrowserIT {
   void nothingIsOverwritten() throws Exception {
     Path to = Files.createDirectory(directory.resolve("mine"));
     Files.writeString(to.resolve("fstab"), "mine");
-    assertThatThrownBy(() -> get(files, "etc/fstab", to))
+    assertThatThrownBy(() -> extract(files, "etc/fstab", to))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(ErrorCode.ALREADY_EXISTS));
     assertThat(to.resolve("fstab")).hasContent("mine");
@@ -339,7 +339,7 @@ class PointFileBrowserIT {
     }
     try (ServedDisk one = new ServedDisk(damaged)) {
       Path to = directory.resolve("saved");
-      get(one.files, "etc/fstab", to);
+      extract(one.files, "etc/fstab", to);
       assertThat(to.resolve("fstab")).hasContent("UUID=1 / ext4\n");
     }
   }
@@ -361,7 +361,7 @@ class PointFileBrowserIT {
         }
       }
       try (ServedDisk one = new ServedDisk(damaged)) {
-        get(
+        extract(
             one.files,
             type.equals("ntfs") ? "boot.ini" : "etc",
             directory.resolve("from-%s-%d".formatted(type, seed)));

@@ -30,7 +30,7 @@ final class ServedDisk implements AutoCloseable {
     files = fileSystems.open("nbd+unix:///?socket=" + socket);
   }
 
-  static FileExtractor.CopyResult get(FileSystemProvider.Disk from, String path, Path to)
+  static FileExtractor.CopyResult extract(FileSystemProvider.Disk from, String path, Path to)
       throws Exception {
     FileSystemProvider.LookupResult lookupResult = from.find(path, null, 1);
     String name = path.substring(path.lastIndexOf('/') + 1);

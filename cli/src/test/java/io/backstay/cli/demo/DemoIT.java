@@ -41,9 +41,10 @@ class DemoIT {
         .environment()
         .putAll(Map.of("BACKSTAY_TEMPORAL", "", "XDG_CACHE_HOME", cache.toString()));
 
-    LiveGroup.Ran demo = new LiveGroup.Running("demo", builder.start(), out, err).await();
+    LiveGroup.CommandResult demo =
+        new LiveGroup.RunningCommand("demo", builder.start(), out, err).await();
 
-    assertCompleted(demo.fitting("demo"), leftover);
+    assertCompleted(demo.successJson("demo"), leftover);
     assertThat(demo.err())
         .containsSubsequence(
             "ext4",
@@ -68,7 +69,7 @@ class DemoIT {
     JsonNode result =
         new LiveGroup(directory.resolve("unused"))
             .backstay("--dir", place.toString(), "demo", "--image", image.toString())
-            .fitting("demo");
+            .successJson("demo");
 
     assertCompleted(result, place);
     assertThat(result.path("uiUrl").asText()).startsWith("http");
@@ -81,7 +82,7 @@ class DemoIT {
     Files.writeString(directory.resolve("backstay-demo"), Long.toString(deadProcess()));
     Path image = Files.writeString(directory.resolve("my.img"), "precious");
 
-    LiveGroup.Ran demo =
+    LiveGroup.CommandResult demo =
         new LiveGroup(directory.resolve("unused"))
             .backstay("--dir", directory.toString(), "demo", "--image", image.toString());
 
@@ -94,7 +95,7 @@ class DemoIT {
     for (String owner : List.of("kept", Long.toString(ProcessHandle.current().pid()))) {
       Path marker = Files.writeString(directory.resolve("backstay-demo"), owner);
 
-      LiveGroup.Ran demo =
+      LiveGroup.CommandResult demo =
           new LiveGroup(directory.resolve("unused"))
               .backstay("--dir", directory.toString(), "demo");
 
@@ -127,7 +128,7 @@ class DemoIT {
   void aDirectoryThatHoldsSomethingElseIsNotTouched() throws Exception {
     Path own = Files.createDirectory(directory.resolve("mine"));
     Files.writeString(own.resolve("thesis"), "precious");
-    LiveGroup.Ran demo =
+    LiveGroup.CommandResult demo =
         new LiveGroup(directory.resolve("unused")).backstay("--dir", own.toString(), "demo");
     assertThat(demo.exitCode()).isEqualTo(4);
     assertThat(own.resolve("thesis")).hasContent("precious");

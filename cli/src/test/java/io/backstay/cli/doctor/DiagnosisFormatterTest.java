@@ -11,7 +11,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -68,7 +68,7 @@ class DiagnosisFormatterTest {
   @Test
   void jsonOutputMatchesTheSchema() {
     JsonNode json = Cbor.jsonMapper().valueToTree(DIAGNOSIS);
-    assertThat(Schema.of("doctor").misfits(json)).isEmpty();
+    assertThat(SchemaValidator.of("doctor").violations(json)).isEmpty();
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.backstay.cli.dqlite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.CommandLines;
+import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
 import io.backstay.nbd.NbdTools;
 import io.backstay.twin.Prerequisites;
@@ -89,7 +89,7 @@ final class DqliteCluster implements AutoCloseable {
       await(
           "node %d serves".formatted(node),
           () -> {
-            assertThat(running.get(node).isAlive()).as(() -> text(log(node))).isTrue();
+            assertThat(running.get(node).isAlive()).as(() -> readText(log(node))).isTrue();
             return isAnswering(node);
           });
   }
@@ -98,7 +98,7 @@ final class DqliteCluster implements AutoCloseable {
     return directory.resolve("node%d.log".formatted(node));
   }
 
-  static String text(Path file) {
+  static String readText(Path file) {
     try {
       return Files.readString(file);
     } catch (IOException e) {
@@ -196,7 +196,7 @@ final class DqliteCluster implements AutoCloseable {
     for (int copy : copies) line.add(home(copy).toString());
     line.addAll(List.of("--to", ready.toString()));
     line.addAll(List.of("--cluster", members(nodes).toString()));
-    CliResult ran = CommandLines.run(directory, line.toArray(String[]::new));
+    CliResult ran = InProcessCli.run(directory, line.toArray(String[]::new));
     assertThat(ran.exitCode()).as(ran.err()).isIn(0, 3);
     for (int node : nodes) {
       if (Files.exists(home(node)))
@@ -218,7 +218,7 @@ final class DqliteCluster implements AutoCloseable {
   }
 
   /** Acknowledged rows that are missing or have a different value. */
-  Set<Integer> missing() throws Exception {
+  Set<Integer> missingRows() throws Exception {
     Set<Integer> missing = new ConcurrentSkipListSet<>(acknowledged);
     for (String row : shell("SELECT key, substr(value, 1, 12) FROM model").split("\n")) {
       String[] columns = row.split("\\|");
@@ -229,7 +229,7 @@ final class DqliteCluster implements AutoCloseable {
   }
 
   /** Forgets rows that the recovery reported as possibly missing. */
-  void forget(Set<Integer> rows) {
+  void forgetRows(Set<Integer> rows) {
     acknowledged.removeAll(rows);
   }
 

@@ -3,9 +3,9 @@ package io.backstay.cli.dqlite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.CommandLines;
+import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -63,13 +63,13 @@ class DqliteCommandsIT {
     CliResult ran = run(line.toArray(String[]::new));
     assertThat(ran.exitCode()).as(ran.err()).isEqualTo(exit);
     JsonNode answer = Cbor.jsonMapper().readTree(ran.out());
-    assertThat(Schema.of(schema).misfits(answer)).isEmpty();
+    assertThat(SchemaValidator.of(schema).violations(answer)).isEmpty();
     return answer;
   }
 
   private CliResult run(String... args) {
     List<String> line = new ArrayList<>(List.of("dqlite"));
     line.addAll(List.of(args));
-    return CommandLines.run(directory, line.toArray(String[]::new));
+    return InProcessCli.run(directory, line.toArray(String[]::new));
   }
 }

@@ -24,7 +24,7 @@ class InPlaceRecoveryIT {
             new DqliteCluster(Files.createDirectory(directory.resolve("nodes")), 3);
         LiveGroup group = new LiveGroup(directory.resolve("group"))) {
       String pid = Long.toString(ProcessHandle.current().pid());
-      group.backstay("up", "--while", pid).fitting("status");
+      group.backstay("up", "--while", pid).successJson("status");
       cluster.write(50);
       String[] line = {
         "dqlite",
@@ -39,15 +39,15 @@ class InPlaceRecoveryIT {
       cluster.write(20);
       cluster.kill(cluster.running());
 
-      JsonNode answer = group.backstay(line).fitting("dqlite-recover-in-place");
-      JsonNode again = group.backstay(line).fitting("dqlite-recover-in-place");
+      JsonNode answer = group.backstay(line).successJson("dqlite-recover-in-place");
+      JsonNode again = group.backstay(line).successJson("dqlite-recover-in-place");
 
       assertThat(answer.path("complete").asBoolean()).isTrue();
       assertThat(old(answer)).isDirectory().isNotEqualTo(old(again));
       assertThat(old(again)).isDirectory();
       cluster.start(List.of(1, 2));
       cluster.write(20);
-      assertThat(cluster.missing()).isEmpty();
+      assertThat(cluster.missingRows()).isEmpty();
     }
   }
 

@@ -3,9 +3,9 @@ package io.backstay.cli.dqlite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.CommandLines;
+import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,22 +27,22 @@ class RecoveredClusterIT {
   @Test
   void aClusterThatLostItsMajorityIsRecovered() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 3)) {
-      breakAndRecover(cluster, Breakage.DISKS_LOST);
+      breakAndRecover(cluster, ClusterFault.DISKS_LOST);
     }
   }
 
   @Test
   @Tag("kill")
   void aClusterSurvivesSuccessiveFailures() throws Exception {
-    List<Breakage> breakages =
+    List<ClusterFault> breakages =
         List.of(
-            Breakage.ALL_KILLED,
-            Breakage.LEADER_HANGS,
-            Breakage.DISKS_LOST,
-            Breakage.ONE_OLDER,
-            Breakage.TORN_SEGMENTS);
+            ClusterFault.ALL_KILLED,
+            ClusterFault.LEADER_HANGS,
+            ClusterFault.DISKS_LOST,
+            ClusterFault.ONE_OLDER,
+            ClusterFault.TORN_SEGMENTS);
     try (DqliteCluster cluster = new DqliteCluster(directory, 3)) {
-      for (Breakage breakage : breakages) breakAndRecover(cluster, breakage);
+      for (ClusterFault clusterFault : breakages) breakAndRecover(cluster, clusterFault);
     }
   }
 
@@ -50,18 +50,18 @@ class RecoveredClusterIT {
   @Test
   @Tag("soak")
   void largerClustersSurviveEverything() throws Exception {
-    long seed = Sample.seed();
+    long seed = CaseSampler.seed();
     Random random = new Random(seed);
     for (int nodes : List.of(3, 5)) {
       try (DqliteCluster cluster =
           new DqliteCluster(Files.createDirectory(directory.resolve("of" + nodes)), nodes)) {
         for (int i = 0; i < 2; i++) {
-          List<Breakage> all = new ArrayList<>(List.of(Breakage.values()));
+          List<ClusterFault> all = new ArrayList<>(List.of(ClusterFault.values()));
           Collections.shuffle(all, random);
-          for (Breakage breakage : all) {
-            System.out.printf("%d nodes, seed=%d: %s%n", nodes, seed, breakage);
+          for (ClusterFault clusterFault : all) {
+            System.out.printf("%d nodes, seed=%d: %s%n", nodes, seed, clusterFault);
             cluster.writeUntil("a snapshot", () -> hasSnapshots(cluster));
-            breakAndRecover(cluster, breakage);
+            breakAndRecover(cluster, clusterFault);
           }
         }
       }
@@ -70,7 +70,7 @@ class RecoveredClusterIT {
 
   private static boolean hasSnapshots(DqliteCluster cluster) {
     return cluster.running().stream()
-        .allMatch(node -> Breakage.has(cluster.home(node), "snapshot-"));
+        .allMatch(node -> ClusterFault.hasFile(cluster.home(node), "snapshot-"));
   }
 
   /** An old member starts first and asks the new ones for their votes. */
@@ -96,7 +96,7 @@ class RecoveredClusterIT {
       try {
         cluster.start(List.of(1, 2, 4));
         cluster.write(20);
-        assertThat(cluster.missing()).isEmpty();
+        assertThat(cluster.missingRows()).isEmpty();
       } finally {
         old.destroyForcibly().waitFor();
       }
@@ -112,7 +112,7 @@ class RecoveredClusterIT {
       cluster.kill(cluster.running());
       cluster.recover(List.of(3), List.of(3));
       cluster.start(List.of(3));
-      cluster.forget(cluster.missing());
+      cluster.forgetRows(cluster.missingRows());
       cluster.write(20);
       cluster.kill(List.of(3)); // This stops the writes.
       cluster.start(List.of(3));
@@ -122,7 +122,7 @@ class RecoveredClusterIT {
       cluster.write(20);
       cluster.kill(cluster.running());
       CliResult ran =
-          CommandLines.run(
+          InProcessCli.run(
               directory,
               "dqlite",
               "inspect",
@@ -132,7 +132,7 @@ class RecoveredClusterIT {
       assertThat(ran.out()).contains("TWO CLUSTERS");
       cluster.recover(List.of(3), List.of(3));
       cluster.start(List.of(3));
-      assertThat(cluster.missing()).doesNotContainAnyElementsOf(recovered);
+      assertThat(cluster.missingRows()).doesNotContainAnyElementsOf(recovered);
     }
   }
 
@@ -151,36 +151,37 @@ class RecoveredClusterIT {
         cluster.kill(List.of(1));
         if (start == 0) kept = cluster.acknowledged();
       }
-      Files.delete(Breakage.files(cluster.home(1), "0000").getLast());
+      Files.delete(ClusterFault.files(cluster.home(1), "0000").getLast());
 
       JsonNode report = cluster.recover(List.of(1), List.of(1));
       cluster.start(List.of(1));
 
       assertThat(report.at("/newest/acknowledged").asText()).isEqualTo("INCOMPLETE");
-      assertThat(cluster.missing()).isNotEmpty().doesNotContainAnyElementsOf(kept);
+      assertThat(cluster.missingRows()).isNotEmpty().doesNotContainAnyElementsOf(kept);
     }
   }
 
   @Test
   void theDirectoryOfARunningNodeIsRefused() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 1)) {
-      CliResult ran = CommandLines.run(directory, "dqlite", "inspect", cluster.home(1).toString());
+      CliResult ran = InProcessCli.run(directory, "dqlite", "inspect", cluster.home(1).toString());
       assertThat(ran.exitCode()).isEqualTo(7);
       assertThat(ran.err()).contains("in-use", "dqlite-demo");
     }
   }
 
-  private static void breakAndRecover(DqliteCluster cluster, Breakage breakage) throws Exception {
+  private static void breakAndRecover(DqliteCluster cluster, ClusterFault clusterFault)
+      throws Exception {
     List<Integer> nodes = cluster.running().stream().sorted().toList();
     cluster.write(30);
-    List<Integer> left = breakage.strike(cluster, nodes);
+    List<Integer> left = clusterFault.inject(cluster, nodes);
     assertThat(cluster.running()).isEmpty();
     JsonNode report = cluster.recover(left, nodes);
     boolean isComplete = report.path("newest").path("acknowledged").asText().equals("ALL");
     cluster.start(nodes);
     // Of five nodes, dqlite makes only three voters, so the lost ones may be the majority.
-    if (nodes.size() == 3) assertThat(isComplete).as("%s: %s", breakage, report).isTrue();
-    if (!isComplete) cluster.forget(cluster.missing());
-    assertThat(cluster.missing()).as("%s: %s", breakage, report).isEmpty();
+    if (nodes.size() == 3) assertThat(isComplete).as("%s: %s", clusterFault, report).isTrue();
+    if (!isComplete) cluster.forgetRows(cluster.missingRows());
+    assertThat(cluster.missingRows()).as("%s: %s", clusterFault, report).isEmpty();
   }
 }

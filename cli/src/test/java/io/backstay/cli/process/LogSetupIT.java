@@ -44,7 +44,7 @@ class LogSetupIT {
   }
 
   @Test
-  void aRefusalIsOneLine() {
+  void anExpectedErrorIsOneLine() {
     ErrorInfo error = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "a backup is running").next("wait");
     assertThat(logged(ApplicationFailures.of(error)))
         .endsWith(" WARN  Handler: failed: a backup is running; next: wait\n")
@@ -94,8 +94,8 @@ class LogSetupIT {
   }
 
   /** Output from a library that has no logger of its own, in a command's process. */
-  static final class Complaint {
-    private Complaint() {}
+  static final class NoisyLibrary {
+    private NoisyLibrary() {}
 
     public static void main(String[] arguments) {
       LogSetup.disable();
@@ -113,7 +113,7 @@ class LogSetupIT {
                 "-cp",
                 System.getProperty(
                     "surefire.test.class.path", System.getProperty("java.class.path")),
-                Complaint.class.getName())
+                NoisyLibrary.class.getName())
             .redirectErrorStream(true)
             .start();
     assertThat(new String(command.getInputStream().readAllBytes(), StandardCharsets.UTF_8))

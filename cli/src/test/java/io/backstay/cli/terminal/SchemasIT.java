@@ -12,7 +12,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.client.run.CompletedRun;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,12 +32,13 @@ import org.junit.jupiter.api.Test;
  * -Dbackstay.write=true}.
  */
 class SchemasIT {
-  private static final Path TABLE = Schema.root().resolve("cli/src/test/resources/schemas.txt");
+  private static final Path TABLE =
+      SchemaValidator.root().resolve("cli/src/test/resources/schemas.txt");
   private static final Path OPEN_API =
-      Schema.root().resolve("gateway/src/main/resources/console/openapi.json");
+      SchemaValidator.root().resolve("gateway/src/main/resources/console/openapi.json");
 
   /** Schemas that other schemas refer to instead of repeating them. */
-  private static final List<String> PARTS =
+  private static final List<String> SHARED_SCHEMAS =
       List.of(
           "gid-and-time",
           "log-pack",
@@ -54,7 +55,7 @@ class SchemasIT {
       Map.of(
           "List", List.class,
           "Completed", CompletedRun.class,
-          "Either", RecordSchemas.Either.class,
+          "Either", RecordSchemaGenerator.Either.class,
           "WithPacks", WithPacks.class,
           "WithRecords", WithRecords.class);
 
@@ -89,17 +90,17 @@ class SchemasIT {
   @Test
   void everySchemaMatchesItsRecord() throws IOException {
     List<Row> rows = rows();
-    RecordSchemas schemas =
-        new RecordSchemas(
+    RecordSchemaGenerator schemas =
+        new RecordSchemaGenerator(
             rows.stream()
-                .filter(row -> PARTS.contains(row.name()))
+                .filter(row -> SHARED_SCHEMAS.contains(row.name()))
                 .collect(Collectors.toMap(row -> row.type().getRawClass(), Row::file)));
     Map<String, ObjectNode> made = new TreeMap<>();
-    for (Row row : rows) made.put(row.name(), schemas.of(row.type(), row.title()));
+    for (Row row : rows) made.put(row.name(), schemas.generate(row.type(), row.title()));
 
     for (Row row : rows)
-      assertCurrent(Schema.directory().resolve(row.file()), made.get(row.name()));
-    assertCurrent(OPEN_API, OpenApi.of(ApiRoutes.ROUTES, made));
+      assertCurrent(SchemaValidator.directory().resolve(row.file()), made.get(row.name()));
+    assertCurrent(OPEN_API, OpenApiGenerator.generate(ApiRoutes.ROUTES, made));
   }
 
   private static void assertCurrent(Path file, JsonNode made) throws IOException {
@@ -120,7 +121,7 @@ class SchemasIT {
 
   @Test
   void everySchemaHasARecord() throws IOException {
-    try (Stream<Path> files = Files.list(Schema.directory())) {
+    try (Stream<Path> files = Files.list(SchemaValidator.directory())) {
       assertThat(files.map(file -> file.getFileName().toString()))
           .as("delete the file, or name its record in %s", TABLE)
           .isSubsetOf(rows().stream().map(Row::file).toList());

@@ -46,7 +46,7 @@ class CommandErrorTest {
   }
 
   @Test
-  void aRefusalKeepsItsCodeItsExitCodeAndItsFourParts() {
+  void anExpectedErrorKeepsItsCodeItsExitCodeAndItsFourFields() {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.NOT_EMPTY, "the target is not empty")
             .attempted("restore vol0 to /x")

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.terminal.PartialResultWarning;
@@ -13,7 +13,7 @@ import io.backstay.client.volume.VolumeClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command.KeepSnapshot;
 import io.backstay.wire.Reply;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 /** One command to several servers: {@code kick}, {@code snapshot enable | disable}. */
 class FanOutResultTest {
-  private final MemoryServers servers = new MemoryServers(new QuickTime());
+  private final MemoryServers servers = new MemoryServers(new FastForwardEnv());
 
   @BeforeEach
   void protect() {
@@ -34,7 +34,7 @@ class FanOutResultTest {
   }
 
   private VolumeClient.KickResult kick() throws Exception {
-    return new VolumeClient(new ServersOnly(servers), null).kick("log0");
+    return new VolumeClient(new FakeClientConnection(servers), null).kick("log0");
   }
 
   private FanOutResult<Reply.Done> keep(boolean kept, String... archives) throws Exception {
@@ -74,11 +74,12 @@ class FanOutResultTest {
     assertThat(err.toString(StandardCharsets.UTF_8))
         .contains("[unreachable, exit 3]", "p0: unreachable, p0 at h:9: connection refused");
 
-    assertThat(Schema.of("kick").misfits(Cbor.jsonMapper().valueToTree(kicked))).isEmpty();
+    assertThat(SchemaValidator.of("kick").violations(Cbor.jsonMapper().valueToTree(kicked)))
+        .isEmpty();
   }
 
   @Test
-  void aPartialListHasTheCodeOfTheRefusal() throws Exception {
+  void aPartialListHasTheCodeOfTheError() throws Exception {
     servers.refuse(
         (server, _) -> server.equals("a0"), ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "no"));
     ByteArrayOutputStream err = new ByteArrayOutputStream();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.cli.point.PointCommands;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.OutputFormat;
@@ -14,7 +14,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command.ListPoints;
 import java.io.ByteArrayOutputStream;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 
 /** A volume with more points than fit into one answer. */
 class PointBrowserTest {
-  private final MemoryServers servers = new MemoryServers(new QuickTime());
+  private final MemoryServers servers = new MemoryServers(new FastForwardEnv());
 
   @BeforeEach
   void protect() {
@@ -42,7 +42,8 @@ class PointBrowserTest {
     List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY);
     assertThat(all).extracting(Point::gid).containsExactly(0L, 1L, 2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L);
     assertThat(servers.journal()).hasSizeGreaterThan(1).containsOnly("a0 ListPoints");
-    assertThat(Schema.of("point-list").misfits(Cbor.jsonMapper().valueToTree(all))).isEmpty();
+    assertThat(SchemaValidator.of("point-list").violations(Cbor.jsonMapper().valueToTree(all)))
+        .isEmpty();
   }
 
   @Test

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.ServedLog;
+import io.backstay.cli.command.LogInfoFixture;
 import io.backstay.cli.command.Shell;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -74,7 +74,7 @@ class DisksInUseTest {
                 1,
                 List.of(),
                 List.of(),
-                Optional.of(ServedLog.with(clients)),
+                Optional.of(LogInfoFixture.with(clients)),
                 Optional.empty(),
                 Optional.empty())));
   }

@@ -154,7 +154,7 @@ class CrashLoopDiagnoserTest {
 
     assertThat(loops(crashes("a0", 3, 1, Cause.SIGNAL)).refine(record, late))
         .singleElement()
-        .matches(one -> one.kind() == Kind.SERVER_CRASHING && one.isCausedByServer());
+        .matches(problem -> problem.kind() == Kind.SERVER_CRASHING && problem.isCausedByServer());
     assertThat(loops(crashes("a7", 3, 1, Cause.SIGNAL)).refine(record, late)).isEqualTo(late);
   }
 }

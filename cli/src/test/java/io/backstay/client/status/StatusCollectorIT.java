@@ -19,10 +19,10 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WebAddress;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
 import io.backstay.twin.Prerequisites;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -72,7 +72,7 @@ class StatusCollectorIT {
   /**
    * @param running operations at the storage
    */
-  private record Answers(List<String> running) implements ServerRpc {
+  private record FakeServerRpc(List<String> running) implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
       if (server.equals("c0")) throw new UnreachableException("c0 is away", null);
@@ -120,7 +120,7 @@ class StatusCollectorIT {
   }
 
   private static OperationReport report() {
-    return Brief.operationReport(
+    return RecordFixtures.operationReport(
         "r/backup",
         OperationKind.FULL_BACKUP,
         "vol0",
@@ -142,7 +142,7 @@ class StatusCollectorIT {
   private StatusReport taken(List<String> running) throws Exception {
     return new StatusCollector(
             new LocalHostProbe(new GroupLayout(directory), GROUP),
-            new Answers(running),
+            new FakeServerRpc(running),
             () -> {},
             Env.system())
         .collect();
@@ -196,16 +196,16 @@ class StatusCollectorIT {
     Instant end = WebCertificate.read(files).expiry();
 
     for (int days : List.of(15, 13, -1)) {
-      Env env = new FixedTime(end.minus(Duration.ofDays(days)));
+      Env env = new FixedClockEnv(end.minus(Duration.ofDays(days)));
       StatusReport report =
           new StatusCollector(
                   new LocalHostProbe(new GroupLayout(directory), group),
-                  new Answers(List.of()),
+                  new FakeServerRpc(List.of()),
                   () -> {},
                   env)
               .collect();
       assertThat(report.problems())
-          .filteredOn(one -> one.kind() == Problem.Kind.CONSOLE_CERTIFICATE_EXPIRING)
+          .filteredOn(problem -> problem.kind() == Problem.Kind.CONSOLE_CERTIFICATE_EXPIRING)
           .hasSize(days > 14 ? 0 : 1);
     }
   }
@@ -213,7 +213,7 @@ class StatusCollectorIT {
   private static final int MANY = 500;
 
   /** A storage that has lost all of its volumes, so each of them needs a closer look. */
-  private static final class LostVolumes implements ServerRpc {
+  private static final class EmptyStorageRpc implements ServerRpc {
     private final List<Command> calls = new CopyOnWriteArrayList<>();
 
     @Override
@@ -222,7 +222,7 @@ class StatusCollectorIT {
       return switch (command) {
         case Command.ListSchedules _ -> new Reply.Schedules(List.of(), Map.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());
-        case Command.DescribeServer _ -> new Answers(List.of()).call("s0", command);
+        case Command.DescribeServer _ -> new FakeServerRpc(List.of()).call("s0", command);
         default -> new Reply.Done();
       };
     }
@@ -244,14 +244,15 @@ class StatusCollectorIT {
                 .primary("a0")
                 .build());
       CatalogVersion mark = new CatalogVersion(GroupHistory.initial(new Random(1)), 1);
-      return Brief.catalogView(mark, "g", SINCE, GROUP.servers(), volumes, Map.of(), List.of());
+      return RecordFixtures.catalogView(
+          mark, "g", SINCE, GROUP.servers(), volumes, Map.of(), List.of());
     }
   }
 
   /** Rule G9. */
   @Test
   void theNumberOfCallsDoesNotDependOnTheNumberOfVolumes() throws Exception {
-    LostVolumes servers = new LostVolumes();
+    EmptyStorageRpc servers = new EmptyStorageRpc();
 
     StatusReport report =
         new StatusCollector(
@@ -282,7 +283,8 @@ class StatusCollectorIT {
             List.of());
     PoolInfo pool =
         new PoolInfo(ErasureScheme.DEFAULT, PoolInfo.State.HEALTHY, "", 2, List.of(), idle)
-            .withOwnDisk(Optional.of(Brief.diskInfo(5 << 20, 100 << 20, Optional.empty())));
+            .withOwnDisk(
+                Optional.of(RecordFixtures.diskInfo(5 << 20, 100 << 20, Optional.empty())));
     Reply info =
         new Reply.ServerInfo(
             "a0",
@@ -293,7 +295,7 @@ class StatusCollectorIT {
             SINCE,
             "test",
             SINCE.plus(Duration.ofDays(36500)),
-            Optional.of(Brief.diskInfo(1L << 40, 2L << 40, Optional.empty())),
+            Optional.of(RecordFixtures.diskInfo(1L << 40, 2L << 40, Optional.empty())),
             Optional.empty(),
             List.of(),
             StabilityInfo.UNKNOWN,
@@ -323,15 +325,15 @@ class StatusCollectorIT {
                 new LocalHostProbe(new GroupLayout(directory), group),
                 servers,
                 () -> {},
-                new FixedTime(SINCE))
+                new FixedClockEnv(SINCE))
             .collect();
 
     assertThat(report.problems())
-        .filteredOn(one -> one.kind() == Problem.Kind.DISK_FILLING)
+        .filteredOn(problem -> problem.kind() == Problem.Kind.DISK_FILLING)
         .singleElement()
-        .satisfies(one -> {
-          assertThat(one.evidence().getFirst()).contains("indexes and exports is nearly full");
-          assertThat(one.remedy().manualTask().orElseThrow()).endsWith("/servers/a0");
+        .satisfies(problem -> {
+          assertThat(problem.evidence().getFirst()).contains("indexes and exports is nearly full");
+          assertThat(problem.remedy().manualTask().orElseThrow()).endsWith("/servers/a0");
         });
   }
 
@@ -374,7 +376,7 @@ class StatusCollectorIT {
 
           @Override
           public CatalogView catalog() {
-            return Brief.catalogView(
+            return RecordFixtures.catalogView(
                 new CatalogVersion(history, 1), "g", SINCE, all, Map.of(), Map.of(), List.of());
           }
         };
@@ -384,7 +386,7 @@ class StatusCollectorIT {
                 new LocalHostProbe(new GroupLayout(directory), GROUP),
                 servers,
                 () -> {},
-                new FixedTime(SINCE))
+                new FixedClockEnv(SINCE))
             .collect();
 
     assertThat(report.problems())

@@ -90,7 +90,7 @@ public record FanOutResult<T extends Reply>(Map<String, T> replies, List<ServerF
   /** Wraps a value computed from these answers, along with the servers that failed. */
   public <V> PartialResult<V> toPartialResult(V value) {
     Map<String, String> missing = new LinkedHashMap<>();
-    failures.forEach(one -> missing.put(one.server(), one.found()));
+    failures.forEach(failure -> missing.put(failure.server(), failure.found()));
     return failures.isEmpty()
         ? new PartialResult<>(value, missing)
         : new PartialResult<>(value, missing, failures.getFirst().code());

@@ -22,8 +22,8 @@ public final class VolumeLookup {
   public static VolumeRecord find(ServerRpc servers, String volume)
       throws BackstayException, IOException, InterruptedException {
     if (Names.isQuarantined(volume)) {
-      Optional<VolumeRecord> aside = TrashEntry.findVolumeRecord(servers, volume);
-      if (aside.isPresent()) return aside.get();
+      Optional<VolumeRecord> trashed = TrashEntry.findVolumeRecord(servers, volume);
+      if (trashed.isPresent()) return trashed.get();
     }
     CatalogView view = servers.catalog();
     VolumeRecord record = view.volumes().get(Names.originalVolume(volume));

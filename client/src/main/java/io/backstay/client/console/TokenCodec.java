@@ -65,7 +65,7 @@ public final class TokenCodec {
       List<Bytes> parts =
           new ArrayList<>(
               List.of(signedToken.content(), signedToken.signature(), signedToken.certificate()));
-      receipt.ifPresent(one -> parts.addAll(List.of(one.key(), one.signature())));
+      receipt.ifPresent(receipt -> parts.addAll(List.of(receipt.key(), receipt.signature())));
       return join(TOKEN, parts);
     }
 

@@ -82,19 +82,19 @@ public record AddVmRequest(
     requireArchives(view, archives);
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, host));
-    Optional<GroupVmInventory.HostedVm> one =
+    Optional<GroupVmInventory.HostedVm> selected =
         vm.isPresent() ? Optional.of(find(vmInventory, vm.get())) : Optional.empty();
     List<String> storages =
-        one.isPresent() ? List.of(one.get().storage().name()) : hypervisors(vmInventory);
-    String name = one.map(hostedVm -> hostedVm.vm().prefix()).orElse(POLICY_OF_ALL);
-    String selection = Names.VM + (one.isPresent() ? name : "*");
+        selected.isPresent() ? List.of(selected.get().storage().name()) : hypervisors(vmInventory);
+    String name = selected.map(hostedVm -> hostedVm.vm().prefix()).orElse(POLICY_OF_ALL);
+    String selection = Names.VM + (selected.isPresent() ? name : "*");
     Optional<PolicySpec> wanted = policy.map(create -> create.apply(name, selection));
     if (wanted.isPresent()) requireCopies(connection.servers(), view, wanted.get().copies());
 
     List<String> warnings = new ArrayList<>();
     var include =
         new VmCommand.IncludeVm(
-            one.map(hostedVm -> hostedVm.vm().uuid()),
+            selected.map(hostedVm -> hostedVm.vm().uuid()),
             only,
             excluded,
             archives,
@@ -152,13 +152,13 @@ public record AddVmRequest(
                   (vmInventory.all().isEmpty()
                           ? VmClient.NONE
                           : Names.summarize(
-                              vmInventory.all().stream().map(one -> one.vm().name()).toList()))
+                              vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
                       + vmInventory.describeUnknownHosts())
               .next("see: backstay vm list"));
     throw new BackstayException(
         ErrorInfo.of(
                 ErrorCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
-            .found(String.join(", ", found.stream().map(one -> one.storage().host()).toList()))
+            .found(String.join(", ", found.stream().map(vm -> vm.storage().host()).toList()))
             .next("choose one with --host HOST"));
   }
 
@@ -223,33 +223,33 @@ public record AddVmRequest(
     List<String> stateFiles = new ArrayList<>();
     List<String> volumes = new ArrayList<>();
     for (GroupVmInventory.HostedVm hostedVm : vmInventory.all()) {
-      VmInfo machine = hostedVm.vm();
-      String definition = VmVolumes.volume(machine.prefix(), VmDisk.DEFINITION);
+      VmInfo vmInfo = hostedVm.vm();
+      String definition = VmVolumes.volume(vmInfo.prefix(), VmDisk.DEFINITION);
       if (!storages.contains(hostedVm.storage().name())
-          || machine.coverage() != VmInfo.Coverage.INCLUDED
+          || vmInfo.coverage() != VmInfo.Coverage.INCLUDED
           || !isSelected.test(definition)) continue;
       if (!GroupVmInventory.isBackedUp(hostedVm, known)) {
         warnings.add(elsewhere(vmInventory, hostedVm));
         continue;
       }
-      vms.add(machine.name());
-      if (vm.isPresent()) stateFiles.addAll(machine.stateFiles());
-      machine
+      vms.add(vmInfo.name());
+      if (vm.isPresent()) stateFiles.addAll(vmInfo.stateFiles());
+      vmInfo
           .includedDisks()
-          .forEach(disk -> volumes.add(VmVolumes.volume(machine.prefix(), disk.target())));
+          .forEach(disk -> volumes.add(VmVolumes.volume(vmInfo.prefix(), disk.target())));
       volumes.add(definition);
-      for (VmInfo.Disk disk : machine.disks())
+      for (VmInfo.Disk disk : vmInfo.disks())
         if (disk.excluded() || disk.problem().isPresent())
           warnings.add(
               "%s of %s is not backed up: %s"
                   .formatted(
                       disk.target(),
-                      machine.name(),
+                      vmInfo.name(),
                       disk.excluded() ? "it is excluded" : disk.problem().get()));
-      for (VmInfo.OmittedDevice omittedDevice : machine.omissions())
+      for (VmInfo.OmittedDevice omittedDevice : vmInfo.omissions())
         warnings.add(
             "%s of %s: %s"
-                .formatted(omittedDevice.part(), machine.name(), omittedDevice.description()));
+                .formatted(omittedDevice.part(), vmInfo.name(), omittedDevice.description()));
     }
     return new Result(vms, selection, volumes, stateFiles, warnings);
   }

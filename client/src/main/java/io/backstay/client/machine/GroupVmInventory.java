@@ -64,8 +64,8 @@ record GroupVmInventory(
             .toList();
     List<ServerRecord> found =
         all.stream()
-            .filter(
-                one -> on.isEmpty() || on.get().equals(one.host()) || on.get().equals(one.name()))
+            .filter(server ->
+                on.isEmpty() || on.get().equals(server.host()) || on.get().equals(server.name()))
             .toList();
     if (on.isEmpty() || !found.isEmpty()) return found;
     throw new BackstayException(
@@ -105,7 +105,7 @@ record GroupVmInventory(
   /** The VMs with this name or UUID. */
   List<HostedVm> findByName(String name) {
     return all().stream()
-        .filter(one -> one.vm().name().equals(name) || one.vm().uuid().equals(name))
+        .filter(vm -> vm.vm().name().equals(name) || vm.vm().uuid().equals(name))
         .toList();
   }
 
@@ -124,9 +124,9 @@ record GroupVmInventory(
   /** The hosts whose VMs are unknown, for an error message; empty if there are none. */
   String describeUnknownHosts() {
     return errors.entrySet().stream()
-        .map(one ->
+        .map(entry ->
             "; the VMs on %s are unknown (%s: %s)"
-                .formatted(host(one.getKey()), one.getKey(), one.getValue()))
+                .formatted(host(entry.getKey()), entry.getKey(), entry.getValue()))
         .collect(Collectors.joining());
   }
 }

@@ -83,7 +83,7 @@ public record RestoreVmRequest(
     GroupVmInventory.storages(view, on);
     List<ServerRecord> living =
         view.servers(Role.STORAGE).stream()
-            .filter(one -> !lostHost.equals(Optional.of(one.host())))
+            .filter(server -> !lostHost.equals(Optional.of(server.host())))
             .toList();
     GroupVmInventory vmInventory = GroupVmInventory.query(connection, view, living);
     VmVolumes volumes = new VmNameResolver(connection, vmInventory, lostHost).find(vm);

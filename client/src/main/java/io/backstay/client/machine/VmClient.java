@@ -97,7 +97,8 @@ public record VmClient(ClientConnection connection, StatusClient status) {
               newest));
     }
     for (VmVolumes volumes : unseen.values())
-      if (on.isEmpty() || storages.stream().anyMatch(one -> one.name().equals(volumes.storage())))
+      if (on.isEmpty()
+          || storages.stream().anyMatch(server -> server.name().equals(volumes.storage())))
         listed.add(summarizeUnreported(vmInventory, volumes, newest));
     listed.sort(Comparator.comparing(VmSummary::name).thenComparing(VmSummary::host));
     return new PartialResult<>(listed, vmInventory.errors());

@@ -45,30 +45,34 @@ record VmNameResolver(
    */
   VmVolumes find(String name) throws BackstayException, InterruptedException {
     Map<String, VmVolumes> known = inventory.volumes();
-    List<VmVolumes> found = known.values().stream().filter(one -> one.uuid().equals(name)).toList();
+    List<VmVolumes> found =
+        known.values().stream().filter(volumes -> volumes.uuid().equals(name)).toList();
     if (found.isEmpty())
       found =
           inventory.findByName(name).stream()
-              .map(one -> known.get(one.vm().prefix()))
+              .map(vm -> known.get(vm.vm().prefix()))
               .filter(Objects::nonNull)
               .distinct()
               .toList();
     Map<Boolean, List<VmVolumes>> likely =
         known.values().stream()
             .collect(
-                Collectors.partitioningBy(
-                    one -> VmVolumes.candidatePrefixes(name, one.uuid()).contains(one.prefix())));
+                Collectors.partitioningBy(volumes ->
+                    VmVolumes.candidatePrefixes(name, volumes.uuid()).contains(volumes.prefix())));
     if (found.isEmpty()) found = findByName(name, likely.get(true));
     // A VM that was renamed, and that no host can tell about.
     if (found.isEmpty())
-      found = findByName(name, likely.get(false).stream().filter(one -> !isSeen(one)).toList());
+      found =
+          findByName(name, likely.get(false).stream().filter(volumes -> !isSeen(volumes)).toList());
     // What 'doctor' calls the VM, unless that is now the name of another one.
     if (found.isEmpty() && inventory.findByName(name).isEmpty() && known.containsKey(name))
       return known.get(name);
     if (found.size() == 1) return found.getFirst();
     List<String> candidates =
         (found.isEmpty() ? known.values() : found)
-            .stream().map(one -> "%s (%s)".formatted(one.prefix(), one.uuid())).toList();
+            .stream()
+                .map(volumes -> "%s (%s)".formatted(volumes.prefix(), volumes.uuid()))
+                .toList();
     throw new BackstayException(
         (found.isEmpty()
                 ? ErrorInfo.of(
@@ -93,7 +97,8 @@ record VmNameResolver(
   private List<VmVolumes> findByName(String name, List<VmVolumes> candidates)
       throws InterruptedException {
     List<VmVolumes> found = new ArrayList<>();
-    for (VmVolumes one : candidates) if (name(one).equals(Optional.of(name))) found.add(one);
+    for (VmVolumes volumes : candidates)
+      if (name(volumes).equals(Optional.of(name))) found.add(volumes);
     return found;
   }
 

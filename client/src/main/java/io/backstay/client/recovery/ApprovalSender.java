@@ -47,7 +47,7 @@ final class ApprovalSender implements AutoCloseable {
     this.recoveryApi = recoveryApi;
     PeriodicTask.Body round =
         () -> {
-          for (var one : agreed.entrySet()) approve(one.getKey(), one.getValue());
+          for (var entry : agreed.entrySet()) approve(entry.getKey(), entry.getValue());
         };
     task = new PeriodicTask(env, "send approvals", POLL_INTERVAL, round).start();
   }

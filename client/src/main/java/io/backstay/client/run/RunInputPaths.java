@@ -48,7 +48,7 @@ record RunInputPaths(Optional<String> server, List<HostPath> paths) {
           new RunInputPaths(
               Optional.empty(),
               recover.nodeSpecs().stream()
-                  .map(one -> new HostPath(one.host(), one.path()))
+                  .map(node -> new HostPath(node.host(), node.path()))
                   .toList());
       default -> of(null, null);
     };

@@ -34,7 +34,7 @@ record ServerOperationList(List<OperationReport> reports, Map<String, String> mi
             .requireAnySuccess(
                 "list the operations known to the servers, because Temporal does not answer");
     Map<String, String> missing = new LinkedHashMap<>(Map.of("temporal", temporal));
-    answered.failures().forEach(one -> missing.put(one.server(), one.found()));
+    answered.failures().forEach(failure -> missing.put(failure.server(), failure.found()));
     return new ServerOperationList(
         answered.replies().values().stream()
             .flatMap(reply -> reply.reports().stream())

@@ -33,21 +33,22 @@ public record PolicySummary(
         first.volumes(),
         names.stream().filter(Names.selectorPattern(first.volumes()).asMatchPredicate()).toList(),
         parts.stream()
-            .filter(one -> one.run().equals(ScheduledRunKind.BACKUP_HASH.workflow))
-            .map(one -> one.paused() ? "paused" : OverdueChecker.describe(one.when()))
+            .filter(schedule -> schedule.run().equals(ScheduledRunKind.BACKUP_HASH.workflow))
+            .map(
+                schedule -> schedule.paused() ? "paused" : OverdueChecker.describe(schedule.when()))
             .findFirst()
             .orElse("no backups"),
         parts.stream()
-            .flatMap(one -> SharedRetentionLookup.of(one).stream())
+            .flatMap(schedule -> SharedRetentionLookup.of(schedule).stream())
             .map(value -> RetentionShorthand.describe(value.policy()))
             .findFirst(),
         parts.stream()
-            .filter(one -> one.run().equals(ScheduledRunKind.REPLICATE.workflow))
-            .map(one -> String.valueOf(one.with().get("to")))
+            .filter(schedule -> schedule.run().equals(ScheduledRunKind.REPLICATE.workflow))
+            .map(schedule -> String.valueOf(schedule.with().get("to")))
             .sorted()
             .toList(),
         parts.stream()
-            .flatMap(one -> one.repairAfter().stream())
+            .flatMap(schedule -> schedule.repairAfter().stream())
             .map(Plan::formatDuration)
             .findFirst());
   }

@@ -90,10 +90,10 @@ public final class ScheduleClient {
         copy.isPresent() && new BucketRpcClient(store.servers()).mayExist(copy.get());
     List<IdleSchedule> idle =
         IdleSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
-    for (IdleSchedule one : idle)
-      if (one.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
+    for (IdleSchedule idleSchedule : idle)
+      if (idleSchedule.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
         throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, one.description())
+            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, idleSchedule.description())
                 .attempted("add schedule " + record.name())
                 .next("to see all servers: backstay server list"));
     requireUnusedName(record.name());
@@ -106,8 +106,8 @@ public final class ScheduleClient {
               .attempted("add schedule " + record.name())
               .next("remove the existing schedule first, or choose another name"));
     }
-    for (IdleSchedule one : idle)
-      warnings.accept("the schedule was added, but " + one.description());
+    for (IdleSchedule idleSchedule : idle)
+      warnings.accept("the schedule was added, but " + idleSchedule.description());
     return publish(record.name(), "added");
   }
 
@@ -174,12 +174,14 @@ public final class ScheduleClient {
   public List<PolicySummary> policies()
       throws BackstayException, IOException, InterruptedException {
     Map<String, List<ScheduleRecord>> parts = new TreeMap<>();
-    for (ScheduleRecord one : store.all())
-      one.policy().ifPresent(name -> parts.computeIfAbsent(name, _ -> new ArrayList<>()).add(one));
+    for (ScheduleRecord schedule : store.all())
+      schedule
+          .policy()
+          .ifPresent(name -> parts.computeIfAbsent(name, _ -> new ArrayList<>()).add(schedule));
     List<String> volumes =
         connection.servers().catalog().volumes().keySet().stream().sorted().toList();
     return parts.entrySet().stream()
-        .map(one -> PolicySummary.of(one.getKey(), one.getValue(), volumes))
+        .map(entry -> PolicySummary.of(entry.getKey(), entry.getValue(), volumes))
         .toList();
   }
 
@@ -204,7 +206,7 @@ public final class ScheduleClient {
         parts -> PolicySummary.of(policy.name(), parts, List.of());
     List<ScheduleRecord> present =
         store.all().stream()
-            .filter(one -> one.policy().equals(Optional.of(policy.name())))
+            .filter(schedule -> schedule.policy().equals(Optional.of(policy.name())))
             .toList();
     if (present.isEmpty()
         || !listed.apply(present).equals(listed.apply(policy.toSchedules(connection))))
@@ -238,7 +240,9 @@ public final class ScheduleClient {
   public ChangeResult removePolicy(String name)
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> parts =
-        store.all().stream().filter(one -> one.policy().equals(Optional.of(name))).toList();
+        store.all().stream()
+            .filter(schedule -> schedule.policy().equals(Optional.of(name)))
+            .toList();
     if (parts.isEmpty())
       throw new BackstayException(
           ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no policy '%s'".formatted(name))

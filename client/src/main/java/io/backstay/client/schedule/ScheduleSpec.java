@@ -28,7 +28,8 @@ public record ScheduleSpec(
     if (when instanceof Recurrence.Every every) requireInterval(every.interval());
     if (kind == ScheduledRunKind.DRILL_VM
         && !Stream.of(volumes.split(","))
-            .allMatch(one -> one.strip().startsWith(Names.VM) || one.strip().equals("*")))
+            .allMatch(
+                selector -> selector.strip().startsWith(Names.VM) || selector.strip().equals("*")))
       throw new IllegalArgumentException(
           "drill-vm needs whole virtual machines, such as --volumes vm:web or --volumes 'vm:*'");
     with = new ForEachVolumeWorkflow.Input(volumes, kind.workflow, with).with();

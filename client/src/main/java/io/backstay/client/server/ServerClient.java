@@ -226,8 +226,8 @@ public final class ServerClient {
     List<ServerRecord> all = list();
     for (ServerRecord server :
         all.stream()
-            .filter(one -> one.canReportForHost(all))
-            .sorted(Comparator.comparing(one -> -preferred.indexOf(one.role())))
+            .filter(record -> record.canReportForHost(all))
+            .sorted(Comparator.comparing(record -> -preferred.indexOf(record.role())))
             .toList()) {
       if (done.contains(server.host())) continue;
       try {
@@ -275,10 +275,10 @@ public final class ServerClient {
     List<Runnable> calls = new ArrayList<>();
     for (ServerRecord node : group.nodes())
       group.servers().stream()
-          .filter(one ->
-              one.role() == Role.WORKER
-                  && one.host().equals(node.host())
-                  && !one.host().equals(command.host()))
+          .filter(server ->
+              server.role() == Role.WORKER
+                  && server.host().equals(node.host())
+                  && !server.host().equals(command.host()))
           .findFirst()
           .ifPresent(worker ->
               calls.add(() -> {

@@ -26,14 +26,14 @@ record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Serv
   List<Problem> refine(List<Problem> ofServers) {
     List<Problem> all = new ArrayList<>(ofServers);
     Map<String, List<OperationReport>> byArchive = new TreeMap<>();
-    for (OperationReport one : blocked)
-      if (isReceiverFull(one))
-        byArchive.computeIfAbsent(obstacle(one).server(), _ -> new ArrayList<>()).add(one);
+    for (OperationReport report : blocked)
+      if (isReceiverFull(report))
+        byArchive.computeIfAbsent(obstacle(report).server(), _ -> new ArrayList<>()).add(report);
     byArchive.forEach((archive, waiting) -> {
       Subject on = Subject.server(archive);
-      all.removeIf(one ->
-          one.subject().equals(on)
-              && (one.kind() == Kind.DISK_FILLING || one.kind() == Kind.DISK_FULL));
+      all.removeIf(problem ->
+          problem.subject().equals(on)
+              && (problem.kind() == Kind.DISK_FILLING || problem.kind() == Kind.DISK_FULL));
       all.add(problem(Kind.DISK_FULL, on, waiting));
     });
     return all;
@@ -41,13 +41,13 @@ record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Serv
 
   List<Problem> refine(String volume, List<Problem> ofVolume) {
     List<Problem> all = new ArrayList<>();
-    for (OperationReport one : blocked)
-      if (one.volume().equals(volume))
+    for (OperationReport report : blocked)
+      if (report.volume().equals(volume))
         all.add(
             problem(
-                isReceiverFull(one) ? Kind.DISK_FULL : Kind.RUN_BLOCKED,
-                Subject.volumeAt(volume, obstacle(one).server()),
-                List.of(one)));
+                isReceiverFull(report) ? Kind.DISK_FULL : Kind.RUN_BLOCKED,
+                Subject.volumeAt(volume, obstacle(report).server()),
+                List.of(report)));
     boolean isBlocked = !all.isEmpty();
     for (Problem problem : ofVolume)
       if (!isBlocked || problem.kind() != Kind.SCHEDULE_LATE) all.add(problem);
@@ -73,7 +73,7 @@ record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Serv
             .orElse("");
     List<String> runs =
         waiting.stream()
-            .map(one -> "%s of %s".formatted(one.kind().externalName(), one.volume()))
+            .map(report -> "%s of %s".formatted(report.kind().externalName(), report.volume()))
             .toList();
     return new Problem(
         kind,

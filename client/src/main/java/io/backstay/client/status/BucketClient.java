@@ -40,7 +40,7 @@ public final class BucketClient {
     FanOutResult<Reply.Volumes> reported = queryArchives(new Command.ListVolumes());
     List<BucketStatus> all = BucketStatus.fromReplies(reported.replies());
     List<BucketStatus> wanted =
-        all.stream().filter(one -> name.map(one.name()::equals).orElse(true)).toList();
+        all.stream().filter(bucket -> name.map(bucket.name()::equals).orElse(true)).toList();
     if (name.isEmpty() || !wanted.isEmpty()) return reported.toPartialResult(wanted);
     reported.requireAnySuccess("find the bucket " + name.get());
     throw new BackstayException(
@@ -72,7 +72,7 @@ public final class BucketClient {
         servers.send(archive, new BucketCommand.CheckBucket(name, acknowledge));
     // Only the bucket's state is needed, so ask about a volume that is unlikely to exist.
     while (queryArchives(new Command.ListVolumes(name)).replies().values().stream()
-        .anyMatch(one -> one.bucket(name).filter(BucketInfo::checking).isPresent()))
+        .anyMatch(volumes -> volumes.bucket(name).filter(BucketInfo::checking).isPresent()))
       env.sleep(POLL_INTERVAL);
     return status(Optional.of(name));
   }
@@ -84,7 +84,7 @@ public final class BucketClient {
             servers.catalog().volumes(),
             env.now())
         .stream()
-        .filter(one -> one.subject().server().equals(Optional.of(name)))
+        .filter(problem -> problem.subject().server().equals(Optional.of(name)))
         .toList();
   }
 }

@@ -60,7 +60,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
     byArchive.forEach((archive, info) -> {
       List<String> volumes =
           info.copies().stream()
-              .filter(one -> one.error().isPresent())
+              .filter(copy -> copy.error().isPresent())
               .map(BucketInfo.BucketCopy::volume)
               .toList();
       String attempted =
@@ -81,7 +81,10 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
   }
 
   private static Optional<ErrorInfo> cause(BucketInfo info) {
-    return info.copies().stream().flatMap(one -> one.error().stream()).findFirst().or(info::error);
+    return info.copies().stream()
+        .flatMap(copy -> copy.error().stream())
+        .findFirst()
+        .or(info::error);
   }
 
   private Optional<Problem> checkFailing() {
@@ -140,7 +143,10 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
   private Optional<Problem> checkLifecycle() {
     List<String> evidence = new ArrayList<>();
     List<String> rules =
-        checks().flatMap(one -> one.lifecycle().orElse(List.of()).stream()).distinct().toList();
+        checks()
+            .flatMap(result -> result.lifecycle().orElse(List.of()).stream())
+            .distinct()
+            .toList();
     if (!rules.isEmpty())
       evidence.add(
           "lifecycle rules of %s expire or freeze its objects: %s"
@@ -181,7 +187,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
   }
 
   private Stream<BucketInfo.CheckResult> checks() {
-    return byArchive.values().stream().flatMap(one -> one.check().stream());
+    return byArchive.values().stream().flatMap(bucket -> bucket.check().stream());
   }
 
   private Optional<Problem> problem(Problem.Kind kind, List<String> evidence, String task) {

@@ -95,7 +95,7 @@ public record BucketStatus(
     volumes.sort(Comparator.comparing(Volume::volume));
     List<BucketInfo.CheckResult> checks =
         all.stream()
-            .flatMap(one -> one.check().stream())
+            .flatMap(bucket -> bucket.check().stream())
             .sorted(Comparator.comparing(BucketInfo.CheckResult::time))
             .toList();
     boolean isChecked = checks.size() == all.size();
@@ -114,14 +114,14 @@ public record BucketStatus(
                 Math.max(
                     0,
                     checks.getLast().totalBytes()
-                        - sum(checks, one -> one.groupBytes() + one.seriesBytes())))
+                        - sum(checks, result -> result.groupBytes() + result.seriesBytes())))
             : Optional.empty(),
-        isChecked && checks.stream().allMatch(one -> one.lifecycle().isPresent()),
+        isChecked && checks.stream().allMatch(result -> result.lifecycle().isPresent()),
         new BucketInfo.Usage(
             first.usage().month(),
-            sum(all, one -> one.usage().writes()),
-            sum(all, one -> one.usage().reads()),
-            sum(all, one -> one.usage().downloadedBytes())),
+            sum(all, bucket -> bucket.usage().writes()),
+            sum(all, bucket -> bucket.usage().reads()),
+            sum(all, bucket -> bucket.usage().downloadedBytes())),
         BucketDiagnoser.failures(byArchive),
         volumes);
   }
@@ -155,7 +155,11 @@ public record BucketStatus(
                   .orElse("not checked yet"),
               describeLock());
     long count =
-        volumes.stream().filter(one -> one.points() > 0).map(Volume::volume).distinct().count();
+        volumes.stream()
+            .filter(volume -> volume.points() > 0)
+            .map(Volume::volume)
+            .distinct()
+            .count();
     return "bucket %s: %s, %s, %s"
         .formatted(
             name,

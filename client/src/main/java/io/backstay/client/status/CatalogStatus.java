@@ -109,11 +109,11 @@ public record CatalogStatus(
             .toList();
     boolean isChanging =
         leader
-            .filter(one ->
+            .filter(nodeInfo ->
                 voters == 1
-                    ? one.id().isPresent()
-                    : one.isChanging()
-                        || one.voters().size() != voters
+                    ? nodeInfo.id().isPresent()
+                    : nodeInfo.isChanging()
+                        || nodeInfo.voters().size() != voters
                         || nodes.stream().filter(node -> node.role().isVoter()).count() != voters
                         || nodes.stream().anyMatch(node -> hasPendingRoleChange(node, group)))
             .isPresent();
@@ -181,7 +181,7 @@ public record CatalogStatus(
   /** If no node knows the configuration, each one may be a voter. */
   private static RaftRole raftRole(
       String node, Optional<NodeInfo> best, Optional<NodeInfo> leader) {
-    if (leader.filter(one -> one.name().equals(node)).isPresent()) return RaftRole.LEADER;
+    if (leader.filter(info -> info.name().equals(node)).isPresent()) return RaftRole.LEADER;
     if (best.isEmpty()
         || leader.isEmpty() && best.get().voters().isEmpty()
         || containsNode(best.get().voters(), node)) return RaftRole.FOLLOWER;
@@ -211,7 +211,8 @@ public record CatalogStatus(
   }
 
   public boolean isReachable(String node) {
-    return nodes.stream().anyMatch(one -> one.name().equals(node) && one.state() != NodeState.DOWN);
+    return nodes.stream()
+        .anyMatch(listed -> listed.name().equals(node) && listed.state() != NodeState.DOWN);
   }
 
   /**

@@ -177,10 +177,10 @@ final class CrashLoopDiagnoser {
             .map(CrashLoopDiagnoser::describe)
             .orElse(
                 server + " has crashed repeatedly; the cause was not recorded by a supervisor"));
-    for (StabilityInfo.DelayedWork one : stability(server).delayed())
+    for (StabilityInfo.DelayedWork work : stability(server).delayed())
       evidence.add(
           "%s made no progress between the last %d crashes, and is postponed until %s"
-              .formatted(one.work().description(), one.deaths(), time(one.until())));
+              .formatted(work.work().description(), work.deaths(), time(work.until())));
     return new Problem(
         Kind.SERVER_CRASHING,
         on,
@@ -209,8 +209,8 @@ final class CrashLoopDiagnoser {
 
   private String advice(String server) {
     List<String> sentences = new ArrayList<>(List.of(removingCause(server)));
-    for (StabilityInfo.DelayedWork one : stability(server).delayed()) {
-      StabilityInfo.ResumedWork work = one.work();
+    for (StabilityInfo.DelayedWork delayedWork : stability(server).delayed()) {
+      StabilityInfo.ResumedWork work = delayedWork.work();
       if (work.kind().equals(StabilityInfo.ResumedWork.EXPORT))
         sentences.add(
             "To abandon %s: backstay export close %s %s"

@@ -77,6 +77,6 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
    */
   public DoctorReport toReport(Optional<Path> directory) {
     return new DoctorReport(
-        time, problems.stream().map(one -> Finding.of(one, directory)).toList(), unknown);
+        time, problems.stream().map(problem -> Finding.of(problem, directory)).toList(), unknown);
   }
 }

@@ -64,15 +64,16 @@ public record Finding(
         text(remedy.command(directory)),
         text(remedy.loses()),
         problem.ruledOut().stream()
-            .map(one -> new RejectedRemedy(one.kind().externalName(), one.reason()))
+            .map(rejectedRemedy ->
+                new RejectedRemedy(rejectedRemedy.kind().externalName(), rejectedRemedy.reason()))
             .toList(),
         problem.fallbacks().stream()
-            .map(one ->
+            .map(fallback ->
                 new Fallback(
-                    one.volume(),
-                    one.remedy().kind().externalName(),
-                    text(one.remedy().command(directory)).or(one.remedy()::manualTask),
-                    text(one.remedy().loses())))
+                    fallback.volume(),
+                    fallback.remedy().kind().externalName(),
+                    text(fallback.remedy().command(directory)).or(fallback.remedy()::manualTask),
+                    text(fallback.remedy().loses())))
             .toList());
   }
 

@@ -84,14 +84,14 @@ public record HealthReport(Level level, int volumes, List<Finding> findings) {
             .map(ServerDiskUsage::server)
             .toList();
     boolean isReported =
-        volume.problems().stream().anyMatch(one -> one.kind() == Problem.Kind.DISK_FULL);
+        volume.problems().stream().anyMatch(problem -> problem.kind() == Problem.Kind.DISK_FULL);
     return Stream.concat(
         volume.problems().stream(),
         report.serverProblems().stream()
-            .filter(one ->
+            .filter(problem ->
                 !isReported
-                    && one.kind() == Problem.Kind.DISK_FULL
-                    && full.contains(one.subjectName())));
+                    && problem.kind() == Problem.Kind.DISK_FULL
+                    && full.contains(problem.subjectName())));
   }
 
   /** The volumes that {@code check} would not report as OK with its default limits, worst first. */

@@ -26,7 +26,7 @@ public record HostProfile(
       String address, String uiUrl, String namespace, boolean embedded) {}
 
   boolean hasServer(String server) {
-    return servers.stream().anyMatch(one -> one.name().equals(server));
+    return servers.stream().anyMatch(record -> record.name().equals(server));
   }
 
   /** The steps to readmit a host to the group. */

@@ -28,13 +28,13 @@ record KnownHosts(KnownHost local, List<KnownHost> reported) {
         new KnownHost(host, info),
         reports.stream()
             .map(report -> new KnownHost(report.toProfile(host, group), report.info()))
-            .filter(one -> !one.host().servers().isEmpty())
+            .filter(knownHost -> !knownHost.host().servers().isEmpty())
             .toList());
   }
 
   /** The other host that runs this server or Temporal, if that host has reported. */
   Optional<KnownHost> reportingHost(String name) {
-    return reported.stream().filter(one -> one.runsServer(name)).findFirst();
+    return reported.stream().filter(host -> host.runsServer(name)).findFirst();
   }
 
   /** Whether anything is known about the process of this server or of Temporal. */
@@ -46,7 +46,7 @@ record KnownHosts(KnownHost local, List<KnownHost> reported) {
     List<CrashSeries> all = new ArrayList<>(local.info().crashes());
     for (KnownHost other : reported)
       other.info().crashes().stream()
-          .filter(one -> other.runsServer(one.server()))
+          .filter(series -> other.runsServer(series.server()))
           .forEach(all::add);
     return all;
   }

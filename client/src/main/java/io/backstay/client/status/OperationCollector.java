@@ -77,16 +77,16 @@ final class OperationCollector {
     return busy.stream()
         .flatMap(this::operationsAt)
         .sorted(
-            Comparator.comparing((CurrentOperation one) -> one.waiting().isEmpty())
+            Comparator.comparing((CurrentOperation operation) -> operation.waiting().isEmpty())
                 .thenComparing(CurrentOperation::volume))
         .toList();
   }
 
-  private Stream<CurrentOperation> operationsAt(BusyVolume one) {
-    Map<String, List<OperationReport>> reports = details.get(one.server());
+  private Stream<CurrentOperation> operationsAt(BusyVolume volume) {
+    Map<String, List<OperationReport>> reports = details.get(volume.server());
     return reports == null
-        ? one.kinds().stream()
-            .map(kind -> CurrentOperation.withoutDetails(one.volume(), kind, one.server()))
-        : reports.getOrDefault(one.volume(), List.of()).stream().map(CurrentOperation::of);
+        ? volume.kinds().stream()
+            .map(kind -> CurrentOperation.withoutDetails(volume.volume(), kind, volume.server()))
+        : reports.getOrDefault(volume.volume(), List.of()).stream().map(CurrentOperation::of);
   }
 }

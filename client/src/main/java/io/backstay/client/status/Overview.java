@@ -117,7 +117,7 @@ public record Overview(
         rows.stream().filter(row -> row.volumes().stream().allMatch(volumes)).toList();
     List<Advice> advice =
         findings.stream()
-            .filter(one -> one.finding().volume().filter(volumes).isPresent())
+            .filter(candidate -> candidate.finding().volume().filter(volumes).isPresent())
             .toList();
     HealthReport.Level worst =
         rows.isEmpty() ? level : HealthReport.worst(shown.stream().map(Row::level));
@@ -131,7 +131,7 @@ public record Overview(
         List.of(),
         Optional.empty(),
         temporal,
-        running.stream().filter(one -> volumes.test(one.volume())).toList(),
+        running.stream().filter(operation -> volumes.test(operation.volume())).toList(),
         List.of(),
         List.of(),
         directory);

@@ -39,7 +39,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
         report.volumes().stream().collect(Collectors.groupingBy(this::rowId));
     List<Row> rows =
         byRow.entrySet().stream()
-            .map(one -> row(one.getKey(), one.getValue()))
+            .map(entry -> row(entry.getKey(), entry.getValue()))
             .sorted(Comparator.comparing(Row::level, WORST_FIRST).thenComparing(Row::name))
             .toList();
     Diagnosis diagnosis = Diagnosis.of(report, first().name());
@@ -71,7 +71,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
         .map(ServerRecord::host)
         .distinct()
         .sorted()
-        .filter(host -> reports.stream().noneMatch(one -> one.host().equals(host)))
+        .filter(host -> reports.stream().noneMatch(report -> report.host().equals(host)))
         .map(
             "the processes and files on host %s, because its supervisor has not reported; check there with 'backstay doctor'"
                 ::formatted);
@@ -87,7 +87,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
     boolean isVm = !id.equals(unordered.getFirst().name());
     List<Volume> volumes =
         unordered.stream()
-            .sorted(Comparator.comparing(one -> one.name().endsWith(DEFINITION)))
+            .sorted(Comparator.comparing(volume -> volume.name().endsWith(DEFINITION)))
             .toList();
     Volume worst = Collections.min(volumes, Comparator.comparing(HealthReport::level, WORST_FIRST));
     String last = volumes.getLast().name();
@@ -119,7 +119,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
   /** Empty unless all volumes have a time. */
   private static Optional<Instant> oldest(
       List<Volume> volumes, Function<Volume, Optional<Instant>> time) {
-    List<Instant> times = volumes.stream().flatMap(one -> time.apply(one).stream()).toList();
+    List<Instant> times = volumes.stream().flatMap(volume -> time.apply(volume).stream()).toList();
     return times.size() < volumes.size()
         ? Optional.empty()
         : Optional.of(Collections.min(times).truncatedTo(ChronoUnit.SECONDS));
@@ -193,17 +193,17 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
             .command(directory(first()));
     String kind = isMissing ? "point-missing" : "point-outdated";
     return HealthReport.pointAgeFindings(volume, HealthReport.AgeLimits.DEFAULT).stream()
-        .filter(one -> one.level() != HealthReport.Level.UNKNOWN)
-        .map(one ->
+        .filter(finding -> finding.level() != HealthReport.Level.UNKNOWN)
+        .map(finding ->
             new Advice(
-                one.level(),
+                finding.level(),
                 new Finding(
                     kind + "/" + volume.name(),
                     kind,
                     Optional.of(volume.name()),
                     Optional.empty(),
                     Optional.empty(),
-                    List.of(one.problem()),
+                    List.of(finding.problem()),
                     RemedyKind.MANUAL.externalName(),
                     false,
                     Optional.empty(),
@@ -220,8 +220,8 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
 
   private Optional<Path> directory(ServerRecord on) {
     return reports.stream()
-        .filter(one -> one.host().equals(on.host()) && !one.isDefaultDirectory())
-        .map(one -> Path.of(one.directory()))
+        .filter(report -> report.host().equals(on.host()) && !report.isDefaultDirectory())
+        .map(report -> Path.of(report.directory()))
         .findFirst();
   }
 

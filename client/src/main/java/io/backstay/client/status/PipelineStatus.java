@@ -33,7 +33,10 @@ public record PipelineStatus(
 
   /** The state at one of the volume's archives. */
   public ArchiveStage archive(String server) {
-    return archives.stream().filter(one -> one.server().equals(server)).findFirst().orElseThrow();
+    return archives.stream()
+        .filter(stage -> stage.server().equals(server))
+        .findFirst()
+        .orElseThrow();
   }
 
   /**
@@ -96,7 +99,7 @@ public record PipelineStatus(
           info.bytes(),
           info.receivedGid(),
           info.quarantined(),
-          info.deliveries().stream().map(one -> Delivery.of(one, now)).toList());
+          info.deliveries().stream().map(delivery -> Delivery.of(delivery, now)).toList());
     }
   }
 

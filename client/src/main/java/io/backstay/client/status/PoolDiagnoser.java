@@ -49,8 +49,8 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
     for (PoolStatus pool : pools) {
       // A backup that waits for redundancy looks like one that waits for space.
       if (pool.outageProblem().isPresent())
-        all.removeIf(
-            one -> one.kind() == Kind.DISK_FULL && one.subjectName().equals(pool.archive()));
+        all.removeIf(problem ->
+            problem.kind() == Kind.DISK_FULL && problem.subjectName().equals(pool.archive()));
       pool.problems().stream().map(adaptToHost).forEach(all::add);
       otherLosses(pool, volumes).ifPresent(all::add);
     }
@@ -66,7 +66,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
       pool.outageProblem()
           .map(adaptToHost)
           .ifPresent(outage -> {
-            all.removeIf(one -> isSymptom(one, record, pool.archive()));
+            all.removeIf(problem -> isSymptom(problem, record, pool.archive()));
             all.addFirst(
                 new Problem(
                     outage.kind(),
@@ -77,7 +77,8 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
       if (!lost(pool, record).isEmpty()) {
         Optional<Problem> damage =
             all.stream()
-                .filter(one -> one.kind() == Kind.ARCHIVE_DAMAGED && one.subject().equals(on))
+                .filter(problem ->
+                    problem.kind() == Kind.ARCHIVE_DAMAGED && problem.subject().equals(on))
                 .findFirst();
         damage.ifPresent(all::remove);
         all.add(adaptToHost.apply(loss(pool, record, damage)));
@@ -112,7 +113,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
         "%s has too few shards to read all of %s"
             .formatted(pool.archive(), Names.summarize(paths)));
     points(paths).ifPresent(evidence::add);
-    damage.ifPresent(one -> evidence.addAll(one.evidence()));
+    damage.ifPresent(problem -> evidence.addAll(problem.evidence()));
     Optional<Remedy> waiting = recoveryRemedy(pool);
     boolean isRecovered = waiting.isEmpty() && damage.isPresent();
     return new Problem(

@@ -137,10 +137,10 @@ final class ServerDiagnoser {
   }
 
   List<RemedyStep> startSteps(String server) {
-    boolean isOther = divergedServers().stream().anyMatch(one -> one.name().equals(server));
+    boolean isOther = divergedServers().stream().anyMatch(listed -> listed.name().equals(server));
     if (isOther && !isCatalogOld()) return List.of(new RemedyStep.Rejoin(server));
     return unreachableServers.stream()
-        .filter(one -> one.name().equals(server))
+        .filter(unreachableServer -> unreachableServer.name().equals(server))
         .findFirst()
         .map(this::startSteps)
         .orElse(List.of(UP));
@@ -151,34 +151,34 @@ final class ServerDiagnoser {
     return new ServerDiagnoser(report, new KnownHosts(other, List.of()));
   }
 
-  private List<RemedyStep> startSteps(UnreachableServer one) {
-    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(one.name());
+  private List<RemedyStep> startSteps(UnreachableServer server) {
+    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(server.name());
     if (other.isPresent())
-      return seenFrom(other.get()).startSteps(one).stream()
+      return seenFrom(other.get()).startSteps(server).stream()
           .map(step -> step.onHost(other.get().address()))
           .toList();
 
-    if (isStoppedByTest(one.name())) return List.of(new RemedyStep.EndSimulation());
-    if (isForeign(one))
+    if (isStoppedByTest(server.name())) return List.of(new RemedyStep.EndSimulation());
+    if (isForeign(server))
       return List.of(
           new RemedyStep.Manual(
               "start the Temporal server at %s and its database; work in progress will then resume. To see what is missing: backstay temporal check"
                   .formatted(report.temporal().address())));
-    if (host(one.name()).isPresent()) return List.of(startStepAt(host(one.name()).get()));
-    if (localInfo.lost().contains(one.name()))
-      return List.of(new RemedyStep.StartServers(List.of(one.name())));
-    if (one.pid().isEmpty()) return List.of(UP);
-    long pid = one.pid().get();
-    if (localInfo.process(one.name()).suspended())
+    if (host(server.name()).isPresent()) return List.of(startStepAt(host(server.name()).get()));
+    if (localInfo.lost().contains(server.name()))
+      return List.of(new RemedyStep.StartServers(List.of(server.name())));
+    if (server.pid().isEmpty()) return List.of(UP);
+    long pid = server.pid().get();
+    if (localInfo.process(server.name()).suspended())
       return List.of(new RemedyStep.SignalProcess("CONT", pid));
     // The process may just be slow: 'up' waits for it.
-    return isNew(one.name()) || isOverloaded()
+    return isNew(server.name()) || isOverloaded()
         ? List.of(UP)
         : List.of(new RemedyStep.SignalProcess("KILL", pid), UP);
   }
 
-  private boolean isForeign(UnreachableServer one) {
-    return one.name().equals(HostInfo.TEMPORAL)
+  private boolean isForeign(UnreachableServer server) {
+    return server.name().equals(HostInfo.TEMPORAL)
         && local.isFirst()
         && !report.temporal().embedded()
         && !isTemporalMobile();
@@ -188,16 +188,16 @@ final class ServerDiagnoser {
   private Optional<String> host(String server) {
     if (server.equals(HostInfo.TEMPORAL) && isTemporalMobile())
       return report.servers().stream()
-          .filter(one ->
-              one.host().equals(report.catalog().orElseThrow().activeHost())
-                  && !local.hasServer(one.name()))
-          .map(one -> ServerRecord.hostOf(one.address()))
+          .filter(listed ->
+              listed.host().equals(report.catalog().orElseThrow().activeHost())
+                  && !local.hasServer(listed.name()))
+          .map(listed -> ServerRecord.hostOf(listed.address()))
           .findFirst();
     if (server.equals(HostInfo.TEMPORAL) && !local.isFirst())
       return Optional.of(local.catalog().addressHost());
     return report.servers().stream()
-        .filter(one -> one.name().equals(server) && !local.hasServer(server))
-        .map(one -> ServerRecord.hostOf(one.address()))
+        .filter(listed -> listed.name().equals(server) && !local.hasServer(server))
+        .map(listed -> ServerRecord.hostOf(listed.address()))
         .findFirst();
   }
 
@@ -228,8 +228,8 @@ final class ServerDiagnoser {
 
   private boolean isStoppedByTest(String server) {
     return report.simulated().stream()
-        .anyMatch(
-            one -> one.kind() == SimulatedFailure.Kind.SERVER && one.servers().contains(server));
+        .anyMatch(failure ->
+            failure.kind() == SimulatedFailure.Kind.SERVER && failure.servers().contains(server));
   }
 
   private boolean isNew(String server) {
@@ -246,7 +246,8 @@ final class ServerDiagnoser {
     for (KnownHosts.KnownHost other : hosts.reported()) {
       ServerDiagnoser there = seenFrom(other);
       Stream.concat(there.damagedFiles().stream(), there.checkInvitations().stream())
-          .forEach(one -> all.add(one.withRemedy(one.remedy().onHost(other.address()))));
+          .forEach(
+              problem -> all.add(problem.withRemedy(problem.remedy().onHost(other.address()))));
     }
     all.addAll(checkReachability(volumes));
     if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
@@ -275,23 +276,23 @@ final class ServerDiagnoser {
   /** A remote host on which nothing responds gets a single finding, named after its main server. */
   private List<Problem> checkReachability(List<VolumeDiagnosis> volumes) {
     Map<String, List<UnreachableServer>> byCause = new LinkedHashMap<>();
-    for (UnreachableServer one : unreachableServers)
+    for (UnreachableServer server : unreachableServers)
       byCause
           .computeIfAbsent(
-              host(one.name())
-                  .filter(host -> isUnreachable(host) && !hosts.hasProcessInfo(one.name()))
+              host(server.name())
+                  .filter(host -> isUnreachable(host) && !hosts.hasProcessInfo(server.name()))
                   .map("host "::concat)
-                  .orElse(one.name()),
+                  .orElse(server.name()),
               _ -> new ArrayList<>())
-          .add(one);
+          .add(server);
     List<Problem> problems = new ArrayList<>();
     byCause.forEach((cause, all) -> {
-      List<Problem> each =
+      List<Problem> related =
           all.stream()
-              .sorted(Comparator.comparing(one -> MAIN_FIRST.indexOf(one.unreachableKind())))
-              .map(one -> withMajority(problem(one, volumes)))
+              .sorted(Comparator.comparing(server -> MAIN_FIRST.indexOf(server.unreachableKind())))
+              .map(server -> withMajority(problem(server, volumes)))
               .toList();
-      problems.add(each.size() == 1 ? each.getFirst() : mergeForHost(cause, each));
+      problems.add(related.size() == 1 ? related.getFirst() : mergeForHost(cause, related));
     });
     return problems;
   }
@@ -325,11 +326,11 @@ final class ServerDiagnoser {
         .noneMatch(server -> server.state() == StatusReport.State.UP);
   }
 
-  private static Problem mergeForHost(String host, List<Problem> each) {
-    Problem main = each.getFirst();
+  private static Problem mergeForHost(String host, List<Problem> problems) {
+    Problem main = problems.getFirst();
     List<Problem.Fallback> otherwise =
-        each.stream().flatMap(one -> one.fallbacks().stream()).distinct().toList();
-    String names = each.stream().map(Problem::subjectName).collect(Collectors.joining(", "));
+        problems.stream().flatMap(problem -> problem.fallbacks().stream()).distinct().toList();
+    String names = problems.stream().map(Problem::subjectName).collect(Collectors.joining(", "));
     return new Problem(
         main.kind(),
         main.subject(),
@@ -338,9 +339,9 @@ final class ServerDiagnoser {
                 Stream.of(
                     "none of the servers on %s is responding (%s): %s"
                         .formatted(host, names, main.evidence().getFirst())),
-                each.stream()
-                    .filter(one -> one.kind() == Kind.NODE_UNREACHABLE)
-                    .flatMap(one -> one.evidence().stream().skip(1)))
+                problems.stream()
+                    .filter(problem -> problem.kind() == Kind.NODE_UNREACHABLE)
+                    .flatMap(problem -> problem.evidence().stream().skip(1)))
             .toList(),
         main.remedy(),
         List.of(),
@@ -350,15 +351,15 @@ final class ServerDiagnoser {
   /** Without the first host, no per-volume command works. The takeover recovers all volumes. */
   private static List<Problem.Fallback> afterTakeover(List<Problem.Fallback> perServer) {
     Map<String, Set<String>> losses = new TreeMap<>();
-    for (Problem.Fallback one : perServer) {
-      Set<String> lost = losses.computeIfAbsent(one.volume(), _ -> new LinkedHashSet<>());
-      if (!one.remedy().loses().isEmpty()) lost.add(one.remedy().loses());
+    for (Problem.Fallback fallback : perServer) {
+      Set<String> lost = losses.computeIfAbsent(fallback.volume(), _ -> new LinkedHashSet<>());
+      if (!fallback.remedy().loses().isEmpty()) lost.add(fallback.remedy().loses());
     }
     Remedy takeover = Remedy.manual("take over, as described above");
     return losses.entrySet().stream()
-        .map(one ->
+        .map(entry ->
             new Problem.Fallback(
-                one.getKey(), takeover.withLoss(String.join("; ", one.getValue()))))
+                entry.getKey(), takeover.withLoss(String.join("; ", entry.getValue()))))
         .toList();
   }
 
@@ -421,14 +422,14 @@ final class ServerDiagnoser {
 
   private Problem otherHistory(StatusReport.Server server) {
     // A volume's data cannot be quarantined while clients are using it.
-    boolean keepsAside =
+    boolean canRejoin =
         server.role() == Role.ARCHIVE || server.role().isStateless() || isNode(server);
     return new Problem(
         Kind.HISTORY_DIVERGED,
         Subject.server(server.name()),
         "the data on %s has diverged from the rest of the group, for example during a recovery rehearsal: %s"
             .formatted(server.name(), describe(server)),
-        keepsAside
+        canRejoin
             ? Remedy.lossless(RemedyKind.RESTART, new RemedyStep.Rejoin(server.name()))
             : Remedy.manual(
                     "mount the original disk of %1$s. If that disk is lost, move %2$s elsewhere and run 'backstay up --replace %1$s'"
@@ -450,7 +451,7 @@ final class ServerDiagnoser {
         .flatMap(server -> server.copies().stream())
         .collect(
             Collectors.toMap(
-                Reply.StaleClone::server, copy -> copy, (one, _) -> one, LinkedHashMap::new))
+                Reply.StaleClone::server, copy -> copy, (clone, _) -> clone, LinkedHashMap::new))
         .values()
         .stream()
         .map(copy ->
@@ -473,24 +474,26 @@ final class ServerDiagnoser {
   /** Simulated failures, which expire automatically (rule P18). */
   private List<Problem> checkSimulatedFailures() {
     return report.simulated().stream()
-        .map(one ->
+        .map(failure ->
             new Problem(
                 Kind.SIMULATED_FAILURE,
-                Subject.server(one.servers().getFirst()),
-                Optional.of(one.since()),
+                Subject.server(failure.servers().getFirst()),
+                Optional.of(failure.since()),
                 List.of(
                     "%s until %s: simulated by 'backstay drill'"
-                        .formatted(one.description(), one.until().truncatedTo(ChronoUnit.SECONDS))),
+                        .formatted(
+                            failure.description(),
+                            failure.until().truncatedTo(ChronoUnit.SECONDS))),
                 Remedy.lossless(RemedyKind.WAIT, new RemedyStep.EndSimulation()),
                 List.of(),
                 List.of()))
         .toList();
   }
 
-  private Problem problem(UnreachableServer one, List<VolumeDiagnosis> volumes) {
-    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(one.name());
+  private Problem problem(UnreachableServer server, List<VolumeDiagnosis> volumes) {
+    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(server.name());
     if (other.isPresent()) {
-      Problem there = seenFrom(other.get()).problem(one, volumes);
+      Problem there = seenFrom(other.get()).problem(server, volumes);
       String host = other.get().address();
       // For a copied server, the advice is text from the report, which that host could forge.
       return there.withRemedy(
@@ -501,66 +504,69 @@ final class ServerDiagnoser {
 
     List<Problem.Fallback> otherwise =
         volumes.stream()
-            .flatMap(volume -> volume.fallbackIfLost(unreachableServers(), one.name()).stream())
+            .flatMap(volume -> volume.fallbackIfLost(unreachableServers(), server.name()).stream())
             .toList();
     Optional<HostInfo.MissingFiles> missing =
-        Optional.ofNullable(localInfo.missing().get(one.name()));
+        Optional.ofNullable(localInfo.missing().get(server.name()));
     if (missing.isPresent()) {
       ErrorInfo reason = missing.get().reason();
       String found = "%s: %s".formatted(reason.message(), reason.found());
       if (missing.get().isDuplicate())
         return problem(
-            one,
+            server,
             Kind.SERVER_CLONED,
             found,
             Remedy.manual(reason.next()).withLoss(ONLY_THERE),
             List.of());
       return missing.get().isElsewhere()
-          ? problem(one, one.unreachableKind(), found, mountRemedy(one.name()), List.of())
+          ? problem(server, server.unreachableKind(), found, mountRemedy(server.name()), List.of())
           : problem(
-              one,
-              missing.get().isOld() ? Kind.CATALOG_OUTDATED : one.lostKind(),
+              server,
+              missing.get().isOld() ? Kind.CATALOG_OUTDATED : server.lostKind(),
               found,
-              replaceRemedy(one, otherwise),
+              replaceRemedy(server, otherwise),
               List.of());
     }
-    if (localInfo.process(one.name()).stuck())
+    if (localInfo.process(server.name()).stuck())
       return problem(
-          one,
-          one.unreachableKind(),
+          server,
+          server.unreachableKind(),
           HostInfo.LocalProcess.STUCK,
           Remedy.manual(HostInfo.LocalProcess.UNSTICK),
           List.of());
-    List<String> evidence = new ArrayList<>(List.of(one.error()));
-    one.pid()
-        .filter(_ -> localInfo.process(one.name()).suspended())
+    List<String> evidence = new ArrayList<>(List.of(server.error()));
+    server
+        .pid()
+        .filter(_ -> localInfo.process(server.name()).suspended())
         .ifPresent(pid -> evidence.add("process %d has been suspended by a signal".formatted(pid)));
-    if (one.pid().isPresent() && isOverloaded())
+    if (server.pid().isPresent() && isOverloaded())
       evidence.add(
           "the host is overloaded: %.0f processes per processor. Wait, or stop other programs"
               .formatted(localInfo.load()));
     return problem(
-        one,
-        one.unreachableKind(),
+        server,
+        server.unreachableKind(),
         String.join("; ", evidence),
         new Remedy(
-            isForeign(one) || host(one.name()).isPresent() ? RemedyKind.MANUAL : RemedyKind.RESTART,
-            startSteps(one),
+            isForeign(server) || host(server.name()).isPresent()
+                ? RemedyKind.MANUAL
+                : RemedyKind.RESTART,
+            startSteps(server),
             "",
             ""),
         otherwise);
   }
 
   private static Problem problem(
-      UnreachableServer one,
+      UnreachableServer server,
       Kind kind,
       String found,
       Remedy remedy,
       List<Problem.Fallback> otherwise) {
     return new Problem(
         kind,
-        Subject.server(one.name()),
-        one.since(),
+        Subject.server(server.name()),
+        server.since(),
         List.of(found),
         remedy,
         List.of(),
@@ -575,9 +581,9 @@ final class ServerDiagnoser {
   }
 
   /** One command covers all lost servers, because none can start until the loss is confirmed. */
-  private Remedy replaceRemedy(UnreachableServer one, List<Problem.Fallback> otherwise) {
+  private Remedy replaceRemedy(UnreachableServer server, List<Problem.Fallback> otherwise) {
     String loses =
-        one.unreachableKind() == Kind.CATALOG_UNREACHABLE
+        server.unreachableKind() == Kind.CATALOG_UNREACHABLE
             ? "any changes made in the last few seconds before the failure"
             : otherwise.stream()
                 .filter(gone -> !gone.remedy().loses().isEmpty())
@@ -585,7 +591,7 @@ final class ServerDiagnoser {
                 .collect(Collectors.joining("; "));
     // A hung process still has the deleted files open.
     List<RemedyStep> steps = new ArrayList<>();
-    one.pid().ifPresent(pid -> steps.add(new RemedyStep.SignalProcess("KILL", pid)));
+    server.pid().ifPresent(pid -> steps.add(new RemedyStep.SignalProcess("KILL", pid)));
     steps.add(new RemedyStep.StartServers(localInfo.lost()));
     return new Remedy(RemedyKind.REPLACE, steps, loses, "");
   }
@@ -664,8 +670,8 @@ final class ServerDiagnoser {
   private String recoverable(String archive) {
     long bytes =
         report.deleted().stream()
-            .filter(one -> one.archive().equals(archive))
-            .mapToLong(one -> one.storedBytes().orElse(0L))
+            .filter(trash -> trash.archive().equals(archive))
+            .mapToLong(trash -> trash.storedBytes().orElse(0L))
             .sum();
     return bytes == 0
         ? ""

@@ -66,7 +66,7 @@ public record ServerDiskUsage(
   /** For example, "a0 has 3.0 GiB of 20.0 GiB free". */
   public String text() {
     return "%s has %s free%s"
-        .formatted(server, describeFreeSpace(), error.map(what -> "; " + what).orElse(""));
+        .formatted(server, describeFreeSpace(), error.map(error -> "; " + error).orElse(""));
   }
 
   /** For example, "3.0 GiB of 20.0 GiB". */

@@ -98,12 +98,12 @@ public final class StatusClient {
     boolean isUnknown =
         volume.isPresent()
             && !report.isCatalogUnreachable(connection.catalogName())
-            && report.volumes().stream().noneMatch(one -> one.name().equals(volume.get()));
+            && report.volumes().stream().noneMatch(listed -> listed.name().equals(volume.get()));
     if (isUnknown)
       throw VolumeLookup.unknownVolumeError(connection.servers().catalog(), volume.get());
     List<Problem> problems =
         report.problems().stream()
-            .filter(one -> volume.isEmpty() || one.affectsVolume(volume.get()))
+            .filter(problem -> volume.isEmpty() || problem.affectsVolume(volume.get()))
             .toList();
     return new Diagnosis(
         report.time(), problems, Diagnosis.unknown(report, connection.catalogName()));
@@ -166,8 +166,8 @@ public final class StatusClient {
       StatusReport report, StatusReport.Server server) {
     return report.newCopies().stream()
         .flatMap(info -> info.down().stream())
-        .filter(
-            one -> one.server().equals(server.name()) && server.state() != StatusReport.State.UP)
+        .filter(downServer ->
+            downServer.server().equals(server.name()) && server.state() != StatusReport.State.UP)
         .findFirst();
   }
 

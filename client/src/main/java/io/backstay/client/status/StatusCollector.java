@@ -147,7 +147,7 @@ public final class StatusCollector {
     List<CurrentOperation> current = new ArrayList<>(operations.all());
     new TreeMap<>(vms)
         .forEach((storage, all) ->
-            all.launched().forEach(one -> current.add(CurrentOperation.of(storage, one))));
+            all.launched().forEach(vm -> current.add(CurrentOperation.of(storage, vm))));
     StatusReport servers = serverReport(now, current, crashes);
     BlockedRunDiagnoser blocked = new BlockedRunDiagnoser(operations.blocked(), servers.servers());
     PoolDiagnoser pools = PoolDiagnoser.of(servers.servers(), host);
@@ -155,12 +155,12 @@ public final class StatusCollector {
         new ArrayList<>(known.map(MovedSourceDiagnoser::diagnose).orElse(List.of()));
     known.ifPresent(
         view -> ofSources.addAll(new VmDiagnoser(view, vms, schedules, now).diagnose()));
-    for (Problem one :
+    for (Problem problem :
         BucketDiagnoser.diagnose(volumes, known.map(CatalogView::volumes).orElse(Map.of()), now))
-      ofSources.add(host.isFirst() ? one : one.forRemoteHost(host.catalog().addressHost()));
+      ofSources.add(host.isFirst() ? problem : problem.forRemoteHost(host.catalog().addressHost()));
     Map<Boolean, List<Problem>> byScope =
         ofSources.stream()
-            .collect(Collectors.partitioningBy(one -> one.subject().volume().isPresent()));
+            .collect(Collectors.partitioningBy(problem -> problem.subject().volume().isPresent()));
     SurveyDiagnoser.Result diagnosis =
         new SurveyDiagnoser(
                 hosts, servers, replies, this::query, all -> queryAll(all).await(REPLY_TIMEOUT))
@@ -170,7 +170,7 @@ public final class StatusCollector {
       List<Problem> problems =
           new ArrayList<>(crashes.refine(record, diagnosis.volumeProblems().get(record.volume())));
       byScope.get(true).stream()
-          .filter(one -> one.affectsVolume(record.volume()))
+          .filter(problem -> problem.affectsVolume(record.volume()))
           .forEach(problems::add);
       List<Problem> explained = pools.refine(record, blocked.refine(record.volume(), problems));
       reports.add(new VolumeStatusBuilder(record, replies, explained).build());
@@ -433,7 +433,7 @@ public final class StatusCollector {
         answer.map(Reply.ServerInfo::started),
         answer.map(Reply.ServerInfo::software),
         answer
-            .map(serverFacts -> Duration.between(now, serverFacts.certificateExpiry()).toDays())
+            .map(reportedInfo -> Duration.between(now, reportedInfo.certificateExpiry()).toDays())
             .or(() -> hosts.process(server.name()).certificateDaysLeft()),
         state == StatusReport.State.UP
             ? Optional.empty()

@@ -74,7 +74,8 @@ record SurveyDiagnoser(
     parallelCaller.callAll(paths.queries(evidence, storageQuery));
     List<VolumeDiagnosis> volumes =
         evidence.stream()
-            .map(one -> new VolumeDiagnosis(one.withDeviceInfo(paths), remedyContext))
+            .map(volumeEvidence ->
+                new VolumeDiagnosis(volumeEvidence.withDeviceInfo(paths), remedyContext))
             .toList();
     Map<String, List<Problem>> problems = new TreeMap<>();
     for (VolumeDiagnosis volume : volumes)
@@ -83,7 +84,7 @@ record SurveyDiagnoser(
     List<Problem> ofServers = new ArrayList<>(byServer.diagnose(volumes));
     // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
     if (recordCondition == CopyCondition.HEALTHY && !byServer.isCatalogOld())
-      unknownVolumes(problems.keySet()).forEach(one -> ofServers.add(one.toProblem()));
+      unknownVolumes(problems.keySet()).forEach(volume -> ofServers.add(volume.toProblem()));
     // Without the first host, the commands are for any machine that has an operator's key.
     boolean isFirstUnreachable =
         servers.isReplicated() && byServer.unreachableServers().contains(catalog);
@@ -99,7 +100,9 @@ record SurveyDiagnoser(
   }
 
   private List<Problem> adaptToHost(List<Problem> problems) {
-    return problems.stream().map(one -> one.forRemoteHost(host().catalog().addressHost())).toList();
+    return problems.stream()
+        .map(problem -> problem.forRemoteHost(host().catalog().addressHost()))
+        .toList();
   }
 
   private List<UnknownVolume> unknownVolumes(Set<String> known) {

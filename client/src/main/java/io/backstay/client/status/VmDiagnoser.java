@@ -42,7 +42,7 @@ record VmDiagnoser(
         .forEach((storage, listed) -> {
           // Report libvirt errors only for hosts with backed-up VMs. Others may just have virsh
           // installed.
-          if (known.values().stream().anyMatch(one -> one.storage().equals(storage)))
+          if (known.values().stream().anyMatch(volumes -> volumes.storage().equals(storage)))
             listed.error().ifPresent(error -> problems.add(unreachableProblem(storage, error)));
           List<VmInfo> unprotected = new ArrayList<>();
           for (VmInfo vm : listed.vms()) {
@@ -94,8 +94,8 @@ record VmDiagnoser(
     return Stream.of(
             checkIncomplete(subject, vm, volumes),
             vm.scratch()
-                .filter(one -> one.failures() >= SHORTAGES_REPORTED)
-                .map(one -> shortageProblem(subject, vm, one)),
+                .filter(shortage -> shortage.failures() >= SHORTAGES_REPORTED)
+                .map(shortage -> shortageProblem(subject, vm, shortage)),
             checkDrill(subject, vm))
         .flatMap(Optional::stream)
         .toList();
@@ -189,19 +189,19 @@ record VmDiagnoser(
   /** A drill that is refused before the VM starts leaves no outcome. */
   private Optional<String> overdue(String volume, VmInfo vm) {
     return schedules.stream()
-        .filter(one -> !one.paused() && one.run().equals(VmDrillWorkflow.TYPE))
-        .filter(one -> Names.selectorPattern(one.volumes()).matcher(volume).matches())
-        .filter(one -> {
+        .filter(schedule -> !schedule.paused() && schedule.run().equals(VmDrillWorkflow.TYPE))
+        .filter(schedule -> Names.selectorPattern(schedule.volumes()).matcher(volume).matches())
+        .filter(schedule -> {
           Instant last =
               lastDrill(vm)
                   .map(drill -> drill.getValue().time())
-                  .filter(one.since()::isBefore)
-                  .orElse(one.since());
-          return OverdueChecker.deadline(one.when(), last).isBefore(now);
+                  .filter(schedule.since()::isBefore)
+                  .orElse(schedule.since());
+          return OverdueChecker.deadline(schedule.when(), last).isBefore(now);
         })
-        .map(one ->
+        .map(schedule ->
             "schedule %s has not rehearsed VM %s in time; see 'backstay schedule list'"
-                .formatted(one.name(), vm.name()))
+                .formatted(schedule.name(), vm.name()))
         .findFirst();
   }
 }

@@ -141,8 +141,8 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
         archive(server).flatMap(Reply.ArchiveVolumeInfo::storedBytes),
         fedBy(server),
         replies.overdueChecker().schedulesFeeding(record, server).stream()
-            .filter(one -> !one.paused())
-            .map(one -> OverdueChecker.describe(one.when()))
+            .filter(schedule -> !schedule.paused())
+            .map(schedule -> OverdueChecker.describe(schedule.when()))
             .findFirst()
             .or(() -> Optional.of("unknown").filter(_ -> !replies.overdueChecker().isKnown())),
         info(server)
@@ -159,11 +159,12 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     boolean isReplica = record.replicas().contains(server);
     if (!isReplica && record.shipping().isPresent()) feeding.add("the log");
     if (isReplica && record.kind() == VolumeKind.PLAIN) feeding.add("each backup");
-    for (ScheduleRecord one : replies.overdueChecker().schedulesFeeding(record, server))
+    for (ScheduleRecord schedule : replies.overdueChecker().schedulesFeeding(record, server))
       feeding.add(
           "schedule %s, %s"
               .formatted(
-                  one.name(), one.paused() ? "paused" : OverdueChecker.describe(one.when())));
+                  schedule.name(),
+                  schedule.paused() ? "paused" : OverdueChecker.describe(schedule.when())));
     if (feeding.isEmpty()) feeding.add("manual " + (isReplica ? "replications" : "backups"));
     return feeding;
   }

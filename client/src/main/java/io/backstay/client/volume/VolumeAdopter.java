@@ -30,7 +30,7 @@ record VolumeAdopter(ServerRpc servers, String volume) {
         FanOutResult.callAll(servers, all, new ListVolumes(), Reply.Volumes.class).replies();
     UnknownVolume found =
         UnknownVolume.findAll(Set.of(), replies).stream()
-            .filter(one -> one.name().equals(volume))
+            .filter(unknownVolume -> unknownVolume.name().equals(volume))
             .findFirst()
             .orElseThrow(this::notFound);
     long epoch =
@@ -69,7 +69,7 @@ record VolumeAdopter(ServerRpc servers, String volume) {
     GroupHistory own = servers.catalog().version().history();
     return records.stream()
         .max(
-            Comparator.comparing((VolumeRecord one) -> isOf(own, one))
+            Comparator.comparing((VolumeRecord record) -> isOf(own, record))
                 .thenComparing(VolumeRecord::version))
         .orElseThrow(this::notFound);
   }

@@ -77,7 +77,7 @@ public final class VolumeClient {
     StatusReport report = status.reportWithVolumes();
     StatusReport.Volume found =
         report.volumes().stream()
-            .filter(one -> one.name().equals(volume))
+            .filter(listed -> listed.name().equals(volume))
             .findFirst()
             .orElseThrow(() ->
                 new BackstayException(ErrorCode.UNKNOWN_VOLUME, volume + " was just removed"));
@@ -124,22 +124,22 @@ public final class VolumeClient {
         result.failed.add(new AddFailure(input.volume(), CommandError.of(e.error())));
       }
     }
-    for (PendingAdd one : running) finish(one, added, result);
+    for (PendingAdd add : running) finish(add, added, result);
     return result;
   }
 
   private record PendingAdd(
       AddVolumeWorkflow.Input input, RunHandle<AddVolumeWorkflow.Result> run) {}
 
-  private void finish(PendingAdd one, Consumer<AddVolumeWorkflow.Result> added, AddResult result)
+  private void finish(PendingAdd add, Consumer<AddVolumeWorkflow.Result> added, AddResult result)
       throws IOException, InterruptedException {
     try {
-      result.added.add(one.run.await());
+      result.added.add(add.run.await());
       added.accept(result.added.getLast().result());
     } catch (BackstayException e) {
-      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(one.input, servers.catalog()))
-        result.existing.add(one.input.volume());
-      else result.failed.add(new AddFailure(one.input.volume(), CommandError.of(e.error())));
+      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(add.input, servers.catalog()))
+        result.existing.add(add.input.volume());
+      else result.failed.add(new AddFailure(add.input.volume(), CommandError.of(e.error())));
     }
   }
 
@@ -223,8 +223,9 @@ public final class VolumeClient {
       throws IOException, InterruptedException {
     Kick kick = new Kick(record.volume());
     return FanOutResult.callAll(servers, record.storageAndProxies(), kick, Reply.Done.class)
-        .ignoringFailures(one ->
-            one.code() == ErrorCode.UNKNOWN_VOLUME && !one.server().equals(record.storage()));
+        .ignoringFailures(failure ->
+            failure.code() == ErrorCode.UNKNOWN_VOLUME
+                && !failure.server().equals(record.storage()));
   }
 
   /**

@@ -8,7 +8,7 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.GroupHistory;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -23,7 +23,7 @@ class VolumeLookupTest {
   @Test
   void onlyTheCatalogItselfCanReportAVolumeAsUnknown() {
     CatalogView view =
-        Brief.catalogView(
+        RecordFixtures.catalogView(
             new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
             "g",
             Instant.EPOCH,

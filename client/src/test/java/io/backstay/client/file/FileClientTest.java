@@ -3,9 +3,9 @@ package io.backstay.client.file;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
-import io.backstay.client.connection.ServersOnly;
+import io.backstay.client.connection.FakeClientConnection;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.files.FileEntry;
 import io.backstay.model.Role;
@@ -52,12 +52,12 @@ class FileClientTest {
   @TempDir private Path directory;
   private final ByteArrayOutputStream downloaded = new ByteArrayOutputStream();
   private final Deque<Frame> script = new ArrayDeque<>();
-  private final FileClient files = new FileClient(new ServersOnly(new Scripted()));
+  private final FileClient files = new FileClient(new FakeClientConnection(new ScriptedArchive()));
   private LocatedPoint point;
 
   @BeforeEach
   void choosePoint() {
-    MemoryServers servers = new MemoryServers(new QuickTime());
+    MemoryServers servers = new MemoryServers(new FastForwardEnv());
     servers.protectLogged("log0", 1);
     point =
         new LocatedPoint(
@@ -67,7 +67,7 @@ class FileClientTest {
   }
 
   /** An archive that sends the script, and then disconnects. */
-  private final class Scripted implements ServerRpc, Channel {
+  private final class ScriptedArchive implements ServerRpc, Channel {
     @Override
     public Reply call(String server, Command command) {
       throw new UnsupportedOperationException();

@@ -3,8 +3,8 @@ package io.backstay.client.point;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.model.Point;
 import io.backstay.seam.Env;
 import io.backstay.wire.CatalogView;
@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
 
 /** What the console asks about a volume at two archives (rule W8). */
 class PointClientTest {
-  private final MemoryServers servers = new MemoryServers(new QuickTime());
-  private final PointClient client = new PointClient(new Outlining(), Env.system());
+  private final MemoryServers servers = new MemoryServers(new FastForwardEnv());
+  private final PointClient client = new PointClient(new FakeArchives(), Env.system());
 
   /** Each archive's outline is its own name. */
-  private final class Outlining implements ServerRpc {
+  private final class FakeArchives implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
       if (!(command instanceof Command.OutlinePoints)) return servers.call(server, command);

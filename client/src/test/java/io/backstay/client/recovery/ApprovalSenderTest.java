@@ -2,7 +2,7 @@ package io.backstay.client.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.activity.QuickTime;
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.util.Map;
@@ -52,7 +52,7 @@ class ApprovalSenderTest {
           }
         };
 
-    try (var _ = new ApprovalSender(new QuickTime(), calls, Map.of("v", _ -> true))) {
+    try (var _ = new ApprovalSender(new FastForwardEnv(), calls, Map.of("v", _ -> true))) {
       assertThat(granted.await(1, TimeUnit.MINUTES)).isTrue();
     }
   }

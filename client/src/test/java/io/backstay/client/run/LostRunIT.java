@@ -3,8 +3,8 @@ package io.backstay.client.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.activity.QuickTime;
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.model.BackstayException;
@@ -37,15 +37,15 @@ class LostRunIT {
       new FullBackupWorkflow.Input("vol0", null, null);
   private static final String EMPTY = "empty";
 
-  private final QuickTime time = new QuickTime();
+  private final FastForwardEnv time = new FastForwardEnv();
   private final MemoryServers servers = new MemoryServers(time);
   private TestServer.PortBoundTestServer temporal;
   private TemporalClientConfig access;
-  private Emptied connection;
+  private EmptyTemporalConnection connection;
   private StartResult lost;
 
   /** A connection whose Temporal does not know the run. */
-  private record Emptied(ServerRpc servers, TemporalRunClient runs, Env env)
+  private record EmptyTemporalConnection(ServerRpc servers, TemporalRunClient runs, Env env)
       implements ClientConnection {
     @Override
     public String groupId() {
@@ -74,7 +74,8 @@ class LostRunIT {
       first.recordInCatalog(lost.run(), servers);
     }
     connection =
-        new Emptied(servers, TemporalRunClient.connect(access, EMPTY, "g", Env.system()), time);
+        new EmptyTemporalConnection(
+            servers, TemporalRunClient.connect(access, EMPTY, "g", Env.system()), time);
   }
 
   private static int freePort() throws IOException {

@@ -6,7 +6,7 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** An approval names the host on which a run will use the path (rule U2). */
 class RunInputPathsTest {
   private static final CatalogView GROUP =
-      Brief.catalogView(
+      RecordFixtures.catalogView(
           new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
           "g",
           Instant.EPOCH,

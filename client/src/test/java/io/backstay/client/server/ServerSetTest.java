@@ -109,7 +109,7 @@ class ServerSetTest {
   @Test
   void nothingIsWrittenIfNothingChanges() throws Exception {
     assertThat(change(Map.of("rack", "r1"), "room"))
-        .matches(same -> same.labels().equals(same.before()));
+        .matches(change -> change.labels().equals(change.before()));
     assertThat(written).isZero();
   }
 }

@@ -10,7 +10,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -91,9 +91,10 @@ class BucketDiagnoserTest {
 
   @Test
   void aFailingUploadIsReportedWithItsCauseAndTheStoresAdvice() {
-    ErrorInfo why = ErrorInfo.of(ErrorCode.BUSY, "the store is throttling requests").next("wait");
+    ErrorInfo reason =
+        ErrorInfo.of(ErrorCode.BUSY, "the store is throttling requests").next("wait");
     Problem problem =
-        problems(check(Duration.ZERO, 0, List.of()), copy(Optional.empty(), Optional.of(why)))
+        problems(check(Duration.ZERO, 0, List.of()), copy(Optional.empty(), Optional.of(reason)))
             .getFirst();
     assertThat(problem.evidence())
         .containsExactly("a0 cannot upload vol0 to cloud: the store is throttling requests");
@@ -104,8 +105,8 @@ class BucketDiagnoserTest {
   void lifecycleRulesAndColdObjectsAreOneFinding() {
     assertThat(problems(check(Duration.ZERO, 2, List.of("to-glacier"))))
         .singleElement()
-        .satisfies(
-            one -> assertThat(one.summary()).contains("to-glacier", "2 objects in cold storage"));
+        .satisfies(problem ->
+            assertThat(problem.summary()).contains("to-glacier", "2 objects in cold storage"));
   }
 
   @Test
@@ -176,7 +177,7 @@ class BucketDiagnoserTest {
             Optional.empty(),
             Optional.empty(),
             Optional.of(
-                Brief.archiveInfo(
+                RecordFixtures.archiveInfo(
                     Optional.of(point), Optional.empty(), Optional.empty(), Optional.empty())));
     Function<Duration, List<OverdueChecker.OverdueItem>> late =
         ago -> {
@@ -192,12 +193,12 @@ class BucketDiagnoserTest {
                   Optional.empty(),
                   Optional.empty(),
                   Reply.RetentionInfo.NONE);
-          var heard =
+          var replies =
               Map.of(
                   "a0",
                   new Reply.Volumes(List.of(local), notified(Optional.empty(), copy).buckets()));
           return new OverdueChecker(List.of(schedule), Map.of())
-              .findOverdue(VOLUME, OverdueChecker.InfoSource.from(heard, "vol0"), NOW);
+              .findOverdue(VOLUME, OverdueChecker.InfoSource.from(replies, "vol0"), NOW);
         };
     assertThat(late.apply(Duration.ofMinutes(90))).isEmpty();
     assertThat(late.apply(Duration.ofHours(3)))

@@ -32,7 +32,7 @@ class CatalogStatusTest {
   private static final long COMMITTED = 40;
 
   /** The answer of a healthy node whose leader is c0, until a test changes it. */
-  private static final class Answer {
+  private static final class NodeReplyBuilder {
     NodeInfo.State state = NodeInfo.State.FOLLOWER;
     String idSuffix = "@1";
     Optional<String> leader = Optional.of("c0");
@@ -75,10 +75,11 @@ class CatalogStatusTest {
     }
   }
 
-  private final Answer c0 = new Answer();
-  private final Answer c1 = new Answer();
-  private final Answer c2 = new Answer();
-  private final Map<String, Answer> answers = new TreeMap<>(Map.of("c0", c0, "c1", c1, "c2", c2));
+  private final NodeReplyBuilder c0 = new NodeReplyBuilder();
+  private final NodeReplyBuilder c1 = new NodeReplyBuilder();
+  private final NodeReplyBuilder c2 = new NodeReplyBuilder();
+  private final Map<String, NodeReplyBuilder> answers =
+      new TreeMap<>(Map.of("c0", c0, "c1", c1, "c2", c2));
   private final Map<String, ServerRecord> nodes = new TreeMap<>();
   private final Set<String> spares = new TreeSet<>();
 
@@ -105,7 +106,7 @@ class CatalogStatusTest {
 
   private Map<String, NodeInfo> info() {
     Map<String, NodeInfo> info = new TreeMap<>();
-    answers.forEach((name, answer) -> info.put(name, answer.of(name)));
+    answers.forEach((name, replyBuilder) -> info.put(name, replyBuilder.of(name)));
     return info;
   }
 
@@ -172,7 +173,7 @@ class CatalogStatusTest {
   void aChangeIsInProgressUntilEachNodeHasTheRequestedRole() {
     for (int number : List.of(3, 4)) {
       addNode(number);
-      answers.put("c" + number, new Answer());
+      answers.put("c" + number, new NodeReplyBuilder());
     }
     assertThat(status().isSettled(Set.of("c4"))).isFalse();
     spares.add("c4");
@@ -258,7 +259,7 @@ class CatalogStatusTest {
 
   @Test
   void aSingleOperatorKeyIsReported() {
-    answers.values().forEach(answer -> answer.operators = 1);
+    answers.values().forEach(replyBuilder -> replyBuilder.operators = 1);
     assertOnlyProblem(Kind.KEYS_NOT_SPREAD, "only h0 has an operator's key");
   }
 

@@ -9,7 +9,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.WaitReason;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -36,7 +36,7 @@ class OperationCollectorTest {
   private final List<String> asked = new ArrayList<>();
 
   /** Two volumes have a running operation; s1 does not answer. */
-  private final class Answers implements ServerRpc {
+  private final class FakeServerRpc implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
       asked.add(server);
@@ -54,7 +54,7 @@ class OperationCollectorTest {
   }
 
   private static OperationReport report(String server, String volume, OperationReport.State state) {
-    return Brief.operationReport(
+    return RecordFixtures.operationReport(
         "r/" + state,
         OperationKind.FULL_BACKUP,
         volume,
@@ -88,11 +88,11 @@ class OperationCollectorTest {
         Optional.empty());
   }
 
-  private List<CurrentOperation> operations(Map<String, Reply.Volumes> said) {
+  private List<CurrentOperation> operations(Map<String, Reply.Volumes> replies) {
     OperationCollector operations =
         new OperationCollector(
-            new VolumeReplies(said, Map.of(), NOW, OverdueChecker.NONE, PlacementPolicy.NONE));
-    operations.queries(new Answers()).forEach(Runnable::run);
+            new VolumeReplies(replies, Map.of(), NOW, OverdueChecker.NONE, PlacementPolicy.NONE));
+    operations.queries(new FakeServerRpc()).forEach(Runnable::run);
     return operations.all();
   }
 

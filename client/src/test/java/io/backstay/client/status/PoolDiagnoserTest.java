@@ -34,9 +34,9 @@ class PoolDiagnoserTest {
       State state, String disks, int tolerance, long queued, String... lost) {
     List<PoolInfo.Disk> all = new ArrayList<>();
     for (char letter : disks.toCharArray())
-      for (DiskState one : DiskState.values())
-        if (one.name().charAt(0) == letter)
-          all.add(new PoolInfo.Disk("/d" + all.size(), one, 1, 1, 2, 0, ""));
+      for (DiskState diskState : DiskState.values())
+        if (diskState.name().charAt(0) == letter)
+          all.add(new PoolInfo.Disk("/d" + all.size(), diskState, 1, 1, 2, 0, ""));
     PoolInfo.RepairProgress repair =
         new PoolInfo.RepairProgress(
             true,
@@ -72,15 +72,15 @@ class PoolDiagnoserTest {
   }
 
   /** Such as "CRITICAL pool-restore-only: by hand, disk fail a0 /d4". */
-  private static String words(List<Problem> problems) {
+  private static String summarise(List<Problem> problems) {
     return problems.stream()
-        .map(one ->
+        .map(problem ->
             "%s %s: %s%s"
                 .formatted(
-                    HealthReport.level(one),
-                    one.kind().externalName(),
-                    one.remedy().manualTask().isPresent() ? "by hand, " : "",
-                    one.remedy().command().replace("backstay ", ""))
+                    HealthReport.level(problem),
+                    problem.kind().externalName(),
+                    problem.remedy().manualTask().isPresent() ? "by hand, " : "",
+                    problem.remedy().command().replace("backstay ", ""))
                 .strip())
         .collect(Collectors.joining("; "));
   }
@@ -105,7 +105,7 @@ class PoolDiagnoserTest {
           UNAVAILABLE  | HHSMMMI | 9 | CRITICAL pool-unavailable: by hand,
           """)
   void eachStateHasItsFindingsAndCommands(State state, String disks, long queued, String expected) {
-    assertThat(words(problems(pool(state, disks, 1, queued)).refine(List.of(), List.of(VOL0))))
+    assertThat(summarise(problems(pool(state, disks, 1, queued)).refine(List.of(), List.of(VOL0))))
         .isEqualTo(expected);
   }
 
@@ -129,9 +129,9 @@ class PoolDiagnoserTest {
     PoolInfo info = pool(State.DEGRADED, "HHHHHR", 1, 9).info().withFailures(List.of("no room"));
     assertThat(new PoolStatus("a0", info).problems())
         .singleElement()
-        .satisfies(one -> {
-          assertThat(one.kind()).isEqualTo(Problem.Kind.POOL_REPAIR_FAILING);
-          assertThat(one.evidence()).containsExactly("no room");
+        .satisfies(problem -> {
+          assertThat(problem.kind()).isEqualTo(Problem.Kind.POOL_REPAIR_FAILING);
+          assertThat(problem.evidence()).containsExactly("no room");
         });
   }
 
@@ -191,10 +191,10 @@ class PoolDiagnoserTest {
     PoolDiagnoser problems = problems(pool(State.DEGRADED, disks, -1, 0, DIFF));
     VolumeRecord volume = volume(archives.split(" "));
     List<Problem> found = problems.refine(volume, List.of());
-    assertThat(words(found)).isEqualTo("CRITICAL pool-files-lost: " + remedy);
+    assertThat(summarise(found)).isEqualTo("CRITICAL pool-files-lost: " + remedy);
     assertThat(found.getFirst().summary()).contains(DIFF, "the points after gid 10");
     assertThat(problems.refine(List.of(), List.of(volume)))
-        .noneMatch(one -> one.kind() == Kind.POOL_FILES_LOST);
+        .noneMatch(problem -> problem.kind() == Kind.POOL_FILES_LOST);
   }
 
   @Test
@@ -206,7 +206,7 @@ class PoolDiagnoserTest {
             new RemedyStep.StartWorkflow(new FullBackupWorkflow.Input("vol0", null, null)));
     List<Problem> found =
         problems(pool(State.DEGRADED, "HHHHHH", -1, 0, DIFF)).refine(VOL0, List.of(damaged));
-    assertThat(words(found)).isEqualTo("CRITICAL pool-files-lost: backup full vol0");
+    assertThat(summarise(found)).isEqualTo("CRITICAL pool-files-lost: backup full vol0");
     assertThat(found.getFirst().isCopyProblem()).as("a recovery of the volume handles it").isTrue();
   }
 

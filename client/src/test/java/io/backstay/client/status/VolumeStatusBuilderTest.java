@@ -15,7 +15,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
 import io.backstay.seam.InodeCounts;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.DiskInfo;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -39,11 +39,11 @@ class VolumeStatusBuilderTest {
           .storage("s0")
           .archives(List.of("a0", "a1"))
           .primary("a0")
-          .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
+          .log(Optional.of(RecordFixtures.writeLogConfig("/dev/l", 1 << 30, 1 << 26)))
           .shipping(Optional.of(ShippingSettings.defaults(List.of("p0", "p1"))))
           .build();
 
-  private final Map<String, Reply.Volumes> said = new TreeMap<>();
+  private final Map<String, Reply.Volumes> replies = new TreeMap<>();
   private int session = 1;
   private boolean followed = true;
 
@@ -77,13 +77,15 @@ class VolumeStatusBuilderTest {
             List.of(),
             log,
             spool,
-            Optional.of(Brief.archiveInfo(newest, chain, chain.map(_ -> 4096L), Optional.empty())));
-    said.put(server, new Reply.Volumes(List.of(info)));
+            Optional.of(
+                RecordFixtures.archiveInfo(
+                    newest, chain, chain.map(_ -> 4096L), Optional.empty())));
+    replies.put(server, new Reply.Volumes(List.of(info)));
   }
 
   private void storage(Reply.ShippingInfo shipping, long usedBytes) {
     Reply.LogInfo log =
-        Brief.logInfo(
+        RecordFixtures.logInfo(
             "nbd+unix:///vol0",
             usedBytes,
             1000,
@@ -111,7 +113,7 @@ class VolumeStatusBuilderTest {
         proxy,
         unsentBytes,
         unsentBytes,
-        Optional.of(Brief.cut(1, 8, gid, ago(ageSeconds), Optional.empty(), false, NONE)),
+        Optional.of(RecordFixtures.cut(1, 8, gid, ago(ageSeconds), Optional.empty(), false, NONE)),
         proxy.isEmpty() ? Optional.of(ago(3600)) : Optional.empty(),
         error,
         unsentBytes == 0 ? Optional.empty() : Optional.of(ago(120)),
@@ -146,10 +148,11 @@ class VolumeStatusBuilderTest {
   void anArchiveCatchesUpFromTheOtherAfterALongOutage() {
     archive("a1", Optional.of(ago(7200)), Optional.of("nothing from 7 to 9"));
     assertThat(view().errors())
-        .anyMatch(one -> one.startsWith("a1 has a gap") && one.endsWith("replicate vol0 --to a1"));
+        .anyMatch(
+            error -> error.startsWith("a1 has a gap") && error.endsWith("replicate vol0 --to a1"));
     archive("a1", Optional.of(ago(4)), NONE);
     archive("a0", Optional.of(ago(7200)), Optional.of("nothing from 7 to 9"));
-    assertThat(view().errors()).anyMatch(one -> one.endsWith("--to a0 --archive a1"));
+    assertThat(view().errors()).anyMatch(error -> error.endsWith("--to a0 --archive a1"));
   }
 
   private StatusReport.Volume view() {
@@ -159,13 +162,13 @@ class VolumeStatusBuilderTest {
   private StatusReport.Volume view(VolumeRecord record) {
     Map<String, Instant> last = Map.of("a0", ago(500));
     VolumeEvidence evidence =
-        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, said, last, NOW);
+        new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, last, NOW);
     List<Problem> problems =
         new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
             .problems(OverdueChecker.NONE, PlacementPolicy.NONE);
     return new VolumeStatusBuilder(
             record,
-            new VolumeReplies(said, last, NOW, OverdueChecker.NONE, PlacementPolicy.NONE),
+            new VolumeReplies(replies, last, NOW, OverdueChecker.NONE, PlacementPolicy.NONE),
             problems)
         .build();
   }
@@ -182,14 +185,14 @@ class VolumeStatusBuilderTest {
   @Test
   void aVolumesDiskUsageIsReportedByItsArchive() throws Exception {
     assertThat(view().hops().archive("a0").storedBytes()).contains(4096L);
-    said.remove("a0");
+    replies.remove("a0");
     assertThat(view().hops().archive("a0").storedBytes()).isEmpty();
   }
 
   /** That the storage and the proxy have sent everything proves nothing about the archive. */
   @Test
   void ageIsUnknownWhileTheArchiveIsUnreachable() {
-    said.remove("a0");
+    replies.remove("a0");
     StatusReport.Volume volume = view();
     assertThat(volume.ageSeconds()).isEmpty();
     assertThat(volume.newestRestorable()).isEmpty();
@@ -226,16 +229,17 @@ class VolumeStatusBuilderTest {
     long total = 100L << 30;
     for (Map.Entry<DiskInfo, String> disk :
         Map.of(
-                Brief.diskInfo(50L << 30, total, Optional.of(3600L)), "the disk",
-                Brief.diskInfo(9L << 30, total, Optional.empty()), "the disk is nearly full",
-                Brief.diskInfo(0, total, Optional.empty()), "the disk is full")
+                RecordFixtures.diskInfo(50L << 30, total, Optional.of(3600L)), "the disk",
+                RecordFixtures.diskInfo(9L << 30, total, Optional.empty()),
+                    "the disk is nearly full",
+                RecordFixtures.diskInfo(0, total, Optional.empty()), "the disk is full")
             .entrySet())
       assertThat(ServerDiskUsage.of("a0", Role.ARCHIVE, disk.getKey()).error().orElseThrow())
           .startsWith(disk.getValue())
           .contains("delete points");
     assertThat(
             ServerDiskUsage.of(
-                    "a0", Role.ARCHIVE, Brief.diskInfo(50L << 30, total, Optional.empty()))
+                    "a0", Role.ARCHIVE, RecordFixtures.diskInfo(50L << 30, total, Optional.empty()))
                 .error())
         .isEmpty();
   }
@@ -302,7 +306,7 @@ class VolumeStatusBuilderTest {
   @Test
   void aFallbackProxyIsReported() {
     storage(shipping(Optional.of("p1"), 0, Optional.of("p0: connection refused")), 100);
-    said.remove("p0");
+    replies.remove("p0");
     assertThat(view().errors()).containsExactly("p0 does not answer; run: backstay up");
   }
 

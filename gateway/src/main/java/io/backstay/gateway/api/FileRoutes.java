@@ -123,7 +123,12 @@ final class FileRoutes {
             point.archive(),
             point.chosen().point().time(),
             found.partitions().stream()
-                .map(one -> new PartitionRow(one.name(), one.sizeBytes(), one.type(), one.label()))
+                .map(partition ->
+                    new PartitionRow(
+                        partition.name(),
+                        partition.sizeBytes(),
+                        partition.type(),
+                        partition.label()))
                 .toList(),
             found.partition(),
             path,
@@ -137,8 +142,12 @@ final class FileRoutes {
         files(call)
             .versions(point(call), partition(call), call.textParameter("path").orElseThrow())
             .stream()
-            .map(one ->
-                new FileVersion(one.gid(), one.time(), one.entry().map(Entry::of), one.problem()))
+            .map(version ->
+                new FileVersion(
+                    version.gid(),
+                    version.time(),
+                    version.entry().map(Entry::of),
+                    version.problem()))
             .toList());
   }
 

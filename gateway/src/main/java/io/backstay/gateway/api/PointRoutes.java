@@ -119,7 +119,7 @@ final class PointRoutes {
 
   private static Optional<Integer> count(ApiCall call, String name, int max) {
     Optional<Long> count = call.longParameter(name);
-    if (count.filter(one -> one < 1 || one > max).isPresent())
+    if (count.filter(value -> value < 1 || value > max).isPresent())
       throw new IllegalArgumentException(
           "the parameter '%s' must be between 1 and %d".formatted(name, max));
     return count.map(Long::intValue);

@@ -129,7 +129,7 @@ public final class RunRoutes {
     RunAccessFilter visible = accessFilter(call);
     call.sendPartial(
         new PartialResult<>(
-            all.value().stream().flatMap(one -> visible.restrict(one).stream()).toList(),
+            all.value().stream().flatMap(schedule -> visible.restrict(schedule).stream()).toList(),
             all.missing()));
   }
 

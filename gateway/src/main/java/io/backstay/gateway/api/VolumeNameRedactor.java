@@ -52,7 +52,7 @@ record VolumeNameRedactor(AccessToken token, Set<String> allVolumes) {
       case ArrayNode array ->
           array
               .arrayNode()
-              .addAll(array.valueStream().map(one -> redactNode(one, isQuoted)).toList());
+              .addAll(array.valueStream().map(element -> redactNode(element, isQuoted)).toList());
       case TextNode text when isQuoted ->
           new TextNode(
               WORD.matcher(text.asText())

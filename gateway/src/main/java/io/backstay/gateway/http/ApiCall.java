@@ -115,8 +115,9 @@ public final class ApiCall {
       Optional<Instant> time = textParameter(name).map(Instant::parse);
       // Keeps arithmetic on times from overflowing.
       if (time.filter(
-              one ->
-                  one.isBefore(Instant.EPOCH) || one.isAfter(Instant.parse("2200-01-01T00:00:00Z")))
+              instant ->
+                  instant.isBefore(Instant.EPOCH)
+                      || instant.isAfter(Instant.parse("2200-01-01T00:00:00Z")))
           .isEmpty()) return time;
       throw new IllegalArgumentException(
           "the parameter '%s' must be between 1970 and 2200".formatted(name));

@@ -168,7 +168,7 @@ public final class Authenticator implements AutoCloseable {
     if (accessToken.use() == AccessToken.Kind.LINK
         && token
             .receipt()
-            .filter(one -> receipts.isValid(one, token.signedToken(), view))
+            .filter(receipt -> receipts.isValid(receipt, token.signedToken(), view))
             .isEmpty())
       throw invalidTokenError(
           "the token is not valid", "no current gateway of this group has issued it");

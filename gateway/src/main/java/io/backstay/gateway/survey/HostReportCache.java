@@ -61,7 +61,9 @@ public final class HostReportCache implements HostProbe {
 
   @Override
   public List<HostReport> reports() {
-    byHost.values().removeIf(one -> env.nanoTime() - one.nanos() > HostReport.VALID_FOR.toNanos());
+    byHost
+        .values()
+        .removeIf(report -> env.nanoTime() - report.nanos() > HostReport.VALID_FOR.toNanos());
     return byHost.values().stream()
         .map(CachedReport::report)
         .sorted(Comparator.comparing(HostReport::host))

@@ -75,7 +75,7 @@ public final class SurveyPoller implements AutoCloseable {
         .register(metrics);
     Gauge.builder(
             "backstay.console.survey.age",
-            () -> latest.map(one -> age(one).toMillis() / 1000.0).orElse(Double.NaN))
+            () -> latest.map(result -> age(result).toMillis() / 1000.0).orElse(Double.NaN))
         .description("age of the group's state that this gateway shows")
         .baseUnit("seconds")
         .register(metrics);
@@ -132,7 +132,7 @@ public final class SurveyPoller implements AutoCloseable {
         if (latest.isEmpty()) subscription.await(FIRST_WAIT);
       }
     return latest
-        .filter(one -> age(one).compareTo(AGE_MAX) <= 0)
+        .filter(result -> age(result).compareTo(AGE_MAX) <= 0)
         .orElseThrow(() ->
             new BackstayException(
                 ErrorInfo.of(

@@ -31,7 +31,7 @@ class VolumeNameRedactorTest {
   }
 
   @Test
-  void aFindingDoesNotNameTheVolumesOutsideAPass() {
+  void aFindingDoesNotNameTheVolumesOutsideAToken() {
     Map<String, Object> finding =
         Map.of("server", "a0", "evidence", List.of("bob-1 waits for payroll"));
 

@@ -66,8 +66,8 @@ final class DeviceReconciler {
       if (export.isEmpty()) return false;
       dropOrphanedConnection(device);
       Path socket = endpoint.deviceSocket();
-      boolean isKept = device.isPresent() && maintainDevice(device.get(), export.get());
-      boolean isNew = !isKept && store.contains(volume) && create(export.get(), socket);
+      boolean isRetained = device.isPresent() && maintainDevice(device.get(), export.get());
+      boolean isNew = !isRetained && store.contains(volume) && create(export.get(), socket);
       failure = Optional.empty();
       return isNew;
     }

@@ -82,7 +82,7 @@ public final class BucketAdmin {
     CatalogView view = currentCatalog();
     requireFree(request, view);
     Optional<BucketSettings> known = existing(request, view);
-    Optional<BucketSettings> present = known.filter(one -> !one.removed());
+    Optional<BucketSettings> present = known.filter(settings -> !settings.removed());
     var settings =
         new BucketSettings(
             request.name(),
@@ -119,15 +119,17 @@ public final class BucketAdmin {
       throws BackstayException, IOException, InterruptedException {
     List<BucketSettings> all = files.all();
     Optional<BucketSettings> named =
-        all.stream().filter(one -> !one.removed() && one.name().equals(request.name())).findFirst();
+        all.stream()
+            .filter(settings -> !settings.removed() && settings.name().equals(request.name()))
+            .findFirst();
     if (named.isPresent() && isAt(named.get(), request.address())) return named;
     List<String> keyIds = identify(request, named, view);
     Optional<BucketSettings> there =
         all.stream()
-            .filter(one ->
+            .filter(settings ->
                 keyIds.isEmpty()
-                    ? isAt(one, request.address())
-                    : keyIds.contains(new BucketKey(one.key()).id()))
+                    ? isAt(settings, request.address())
+                    : keyIds.contains(new BucketKey(settings.key()).id()))
             .min(Comparator.comparing(BucketSettings::removed));
     if (named.isPresent() && !named.equals(there))
       throw new BackstayException(
@@ -138,7 +140,7 @@ public final class BucketAdmin {
               .next(
                   "to move the bucket, first copy all its objects; to start a new one, choose another name, or run: backstay bucket remove "
                       + request.name()));
-    if (named.isEmpty() && there.filter(one -> !one.removed()).isPresent())
+    if (named.isEmpty() && there.filter(settings -> !settings.removed()).isPresent())
       throw new BackstayException(
           ErrorInfo.of(
                   ErrorCode.ALREADY_EXISTS,
@@ -157,7 +159,7 @@ public final class BucketAdmin {
         BucketResolver.archives(view).stream()
             .filter(archive ->
                 request.archives().isEmpty()
-                    ? named.map(one -> one.isUsedBy(archive)).orElse(true)
+                    ? named.map(settings -> settings.isUsedBy(archive)).orElse(true)
                     : request.archives().contains(archive))
             .toList();
     if (archives.isEmpty()) return List.of();
@@ -259,9 +261,10 @@ public final class BucketAdmin {
   }
 
   private BucketSettings requireBucket(String name) throws BackstayException, IOException {
-    List<BucketSettings> all = files.all().stream().filter(one -> !one.removed()).toList();
+    List<BucketSettings> all =
+        files.all().stream().filter(settings -> !settings.removed()).toList();
     return all.stream()
-        .filter(one -> one.name().equals(name))
+        .filter(settings -> settings.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
             new BackstayException(
@@ -289,7 +292,8 @@ public final class BucketAdmin {
     Bytes encrypted = Bytes.of(kit.encrypt(key.get(), env.random()));
     Map<String, String> missed = new TreeMap<>();
     for (String archive : BucketResolver.archives(servers.catalog())) {
-      List<BucketSettings> own = all.stream().filter(one -> one.isUsedBy(archive)).toList();
+      List<BucketSettings> own =
+          all.stream().filter(settings -> settings.isUsedBy(archive)).toList();
       try {
         servers.send(
             archive, new BucketCommand.ConfigureBuckets(own, encrypted, kit.digest(key.get())));

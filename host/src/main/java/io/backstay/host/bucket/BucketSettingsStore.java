@@ -36,7 +36,7 @@ public record BucketSettingsStore(GroupLayout layout) {
   public List<String> names() {
     try {
       return all().stream()
-          .filter(one -> !one.removed())
+          .filter(settings -> !settings.removed())
           .map(BucketSettings::name)
           .sorted()
           .toList();

@@ -121,7 +121,7 @@ public final class StandaloneBucket implements Closeable {
           keys.add(RecoveryKit.deriveKey(file, passphrase));
         KitKey key =
             keys.stream()
-                .filter(one -> RecoveryKit.isEncryptedWith(one, file))
+                .filter(kitKey -> RecoveryKit.isEncryptedWith(kitKey, file))
                 .findFirst()
                 .orElseThrow();
         OpenedKit found = new OpenedKit(RecoveryKit.decrypt(file, key), key);
@@ -153,11 +153,11 @@ public final class StandaloneBucket implements Closeable {
     List<BucketSettings> all = BucketSettingsStore.readFromKit(content);
     if (all.size() == 1) return all.getFirst();
     for (ObjectStore.Entry catalog : newestFirst(store, EncryptedBucket.CATALOGS))
-      for (BucketSettings one : all)
-        if (catalog(new EncryptedBucket(store, new BucketKey(one.key()), env), catalog).isPresent())
-          return one;
+      for (BucketSettings settings : all)
+        if (catalog(new EncryptedBucket(store, new BucketKey(settings.key()), env), catalog)
+            .isPresent()) return settings;
     return all.stream()
-        .filter(one -> one.address().url().equals(access.address.url()))
+        .filter(settings -> settings.address().url().equals(access.address.url()))
         .findFirst()
         .orElseThrow(() ->
             new BackstayException(
@@ -218,8 +218,8 @@ public final class StandaloneBucket implements Closeable {
       unusable.addAll(listing.unusable());
     }
     points.sort(
-        Comparator.comparing((StoredPoint one) -> one.record().volume())
-            .thenComparing(one -> one.point().time())
+        Comparator.comparing((StoredPoint point) -> point.record().volume())
+            .thenComparing(point -> point.point().time())
             .thenComparing(StoredPoint::received));
     return new PointIndex.Listing(points, unusable);
   }
@@ -236,7 +236,8 @@ public final class StandaloneBucket implements Closeable {
       throws IOException {
     Set<String> recorded =
         listing.points().stream()
-            .map(one -> one.record().series().piecePrefix(one.record().id()))
+            .map(
+                storedPoint -> storedPoint.record().series().piecePrefix(storedPoint.record().id()))
             .collect(Collectors.toSet());
     AtomicReference<Instant> newest = new AtomicReference<>(Instant.MIN);
     bucket

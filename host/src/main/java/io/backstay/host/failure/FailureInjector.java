@@ -61,7 +61,7 @@ public final class FailureInjector {
     try {
       current =
           failures.activeAt(env.now()).stream()
-              .filter(one -> one.servers().contains(server))
+              .filter(failure -> failure.servers().contains(server))
               .toList();
     } catch (IOException e) {
       LOG.warn("cannot read the simulated failures: {}", e.getMessage());
@@ -76,13 +76,13 @@ public final class FailureInjector {
   }
 
   private boolean isActive(SimulatedFailure.Kind kind) {
-    return current.stream().anyMatch(one -> one.kind() == kind && one.disk().isEmpty());
+    return current.stream().anyMatch(failure -> failure.kind() == kind && failure.disk().isEmpty());
   }
 
   private boolean isPartitionedFrom(String other) {
     return current.stream()
-        .anyMatch(
-            one -> one.kind() == SimulatedFailure.Kind.PARTITION && one.servers().contains(other));
+        .anyMatch(failure ->
+            failure.kind() == SimulatedFailure.Kind.PARTITION && failure.servers().contains(other));
   }
 
   /** The disk that holds the server's directory, subject to simulated failures. */
@@ -93,7 +93,8 @@ public final class FailureInjector {
   /** The disks of an archive's pool, subject to simulated failures. */
   public PoolMounts wrap(PoolMounts real) {
     return FailingDisk.wrap(
-        real, path -> current.stream().anyMatch(one -> one.disk().equals(Optional.of(path))));
+        real,
+        path -> current.stream().anyMatch(failure -> failure.disk().equals(Optional.of(path))));
   }
 
   public Network wrap(Network real) {

@@ -29,9 +29,9 @@ public record SimulatedFailureStore(Path directory) {
     List<SimulatedFailure> found = new ArrayList<>();
     for (Path file : files()) {
       try {
-        SimulatedFailure one =
+        SimulatedFailure failure =
             Cbor.jsonMapper().readValue(Files.readAllBytes(file), SimulatedFailure.class);
-        if (one.isActiveAt(now)) found.add(one);
+        if (failure.isActiveAt(now)) found.add(failure);
       } catch (NoSuchFileException e) {
         continue; // The failure was ended while the files were being read.
       }

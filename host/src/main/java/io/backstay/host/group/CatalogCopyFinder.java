@@ -130,7 +130,7 @@ public record CatalogCopyFinder(GroupLayout layout, String group) {
             Comparator.<List<StoredCopy>>comparingInt(List::size)
                 .thenComparing(value ->
                     value.stream().map(StoredCopy::confirmedAt).max(Instant::compareTo).get()))
-        .flatMap(
-            each -> each.stream().max(Comparator.comparingLong(copy -> copy.mark().revision())));
+        .flatMap(candidates ->
+            candidates.stream().max(Comparator.comparingLong(copy -> copy.mark().revision())));
   }
 }

@@ -87,7 +87,8 @@ public record ConsoleOptions(
     String next = "choose another address with --console-listen";
     if (port < 1 || port > PORT_MAX) throw invalidOptionError(port + " is not a port", next);
     // The port may be in use by the gateway itself.
-    boolean isOwn = current.stream().anyMatch(one -> GroupFile.parsePort(one.listen()) == port);
+    boolean isOwn =
+        current.stream().anyMatch(address -> GroupFile.parsePort(address.listen()) == port);
     try (ServerSocket socket = new ServerSocket()) {
       InetAddress host = InetAddress.getByName(ServerRecord.hostOf(web.listen()));
       if (host.isAnyLocalAddress() && web.url().isEmpty())
@@ -124,7 +125,7 @@ public record ConsoleOptions(
     WebAddress first =
         new WebAddress(
             listen.orElse(current.listen()),
-            url.or(current::url).filter(one -> !one.equals(NONE)),
+            url.or(current::url).filter(address -> !address.equals(NONE)),
             certificate.isPresent() ? tls : current.tls());
     if (listen.isEmpty()) return first;
     String port = ":" + (GroupFile.parsePort(first.listen()) + index);

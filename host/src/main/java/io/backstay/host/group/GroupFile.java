@@ -330,7 +330,7 @@ public record GroupFile(
 
   /** Whether this host runs the named server. */
   public boolean hasServer(String server) {
-    return servers.stream().anyMatch(one -> one.name().equals(server));
+    return servers.stream().anyMatch(record -> record.name().equals(server));
   }
 
   /** All ports allocated to the group on this host. */

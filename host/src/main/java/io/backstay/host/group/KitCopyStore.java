@@ -141,8 +141,8 @@ public final class KitCopyStore {
     if (!Files.isDirectory(layout.serversDirectory())) return List.of();
     try (Stream<Path> directories = Files.list(layout.serversDirectory())) {
       return directories
-          .filter(one -> !new GatewayUser(layout).owns(one))
-          .map(one -> one.resolve(FILE))
+          .filter(path -> !new GatewayUser(layout).owns(path))
+          .map(path -> path.resolve(FILE))
           .filter(Files::exists)
           .sorted(Comparator.comparingLong((Path kit) -> kit.toFile().lastModified()).reversed())
           .toList();

@@ -60,7 +60,7 @@ public record OperatorCredentials(
     // A gateway's certificate allows the least, and a catalog node may be removed at any time.
     ServerRecord server =
         group.servers().stream()
-            .filter(one -> one.role() != Role.GATEWAY && one.role() != Role.CATALOG)
+            .filter(record -> record.role() != Role.GATEWAY && record.role() != Role.CATALOG)
             .findFirst()
             .orElse(group.servers().getFirst());
     return ofServer(layout, server.name());

@@ -130,7 +130,7 @@ public final class PoolCreator {
               .found("only " + String.join(", ", pool.paths()))
               .next("give more disks, or a smaller code, such as --erasure-code 2+1"));
     IsalErasureCode.of(pool.scheme());
-    List<String> all = pools.values().stream().flatMap(one -> one.paths().stream()).toList();
+    List<String> all = pools.values().stream().flatMap(disks -> disks.paths().stream()).toList();
     try {
       for (String path : pool.paths()) {
         if (Collections.frequency(all, path) > 1)

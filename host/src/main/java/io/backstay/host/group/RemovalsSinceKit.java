@@ -64,7 +64,7 @@ public record RemovalsSinceKit(
             .map(CatalogCopyFinder.StoredCopy::copy);
     return Stream.of(copy, ofCatalog(layout, group))
         .flatMap(Optional::stream)
-        .max(Comparator.comparingLong(one -> one.records().version().revision()));
+        .max(Comparator.comparingLong(catalogCopy -> catalogCopy.records().version().revision()));
   }
 
   private static Optional<CatalogCopy> ofCatalog(GroupLayout layout, GroupFile group)
@@ -122,7 +122,8 @@ public record RemovalsSinceKit(
       files.keySet().removeIf(name -> pattern.matcher(name).matches());
     }
     GroupFile smaller =
-        group.with(group.servers().stream().filter(one -> !servers.contains(one.name())).toList());
+        group.with(
+            group.servers().stream().filter(server -> !servers.contains(server.name())).toList());
     files.put(GROUP, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(smaller));
     return new RecoveryKit(kit.createdAt(), files);
   }

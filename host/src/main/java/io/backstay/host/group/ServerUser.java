@@ -229,7 +229,7 @@ public record ServerUser(GroupLayout layout, GroupFile group, Set<String> server
   }
 
   private boolean isGateway(String server) {
-    return group.servers(Role.GATEWAY).stream().anyMatch(one -> one.name().equals(server));
+    return group.servers(Role.GATEWAY).stream().anyMatch(record -> record.name().equals(server));
   }
 
   /** Passes renewed certificates on to a gateway that cannot read the originals. */
@@ -241,7 +241,7 @@ public record ServerUser(GroupLayout layout, GroupFile group, Set<String> server
   /** Writes the server's identity next to its configuration, which the server cannot do itself. */
   private void claim(String name) throws IOException {
     Optional<ServerRecord> server =
-        group.servers().stream().filter(one -> one.name().equals(name)).findFirst();
+        group.servers().stream().filter(record -> record.name().equals(name)).findFirst();
     if (server.isEmpty()) return;
     Files.createDirectories(layout.serverDirectory(name));
     try {

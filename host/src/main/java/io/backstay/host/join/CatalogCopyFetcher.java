@@ -147,7 +147,7 @@ public final class CatalogCopyFetcher {
                     "copy of " + name,
                     () -> copy(servers, name).ifPresent(copy -> copies.put(name, copy))))
             .toList();
-    for (Thread one : asking) one.join();
+    for (Thread thread : asking) thread.join();
     return copies;
   }
 

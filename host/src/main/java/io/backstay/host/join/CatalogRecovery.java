@@ -108,15 +108,16 @@ public record CatalogRecovery(LocalGroup local, Env env, Consumer<String> onProg
     // A rehearsal has higher revisions than the group itself (rule J5).
     Optional<Map.Entry<String, CatalogCopy>> newest =
         copies.entrySet().stream()
-            .filter(one -> proven.contains(one.getValue()))
-            .filter(one ->
+            .filter(entry -> proven.contains(entry.getValue()))
+            .filter(entry ->
                 view.isEmpty()
-                    || mark(one).history().id().equals(view.get().version().history().id())
-                    || group.hasServer(one.getKey()) && mark(one).includes(view.get().version()))
+                    || mark(entry).history().id().equals(view.get().version().history().id())
+                    || group.hasServer(entry.getKey())
+                        && mark(entry).includes(view.get().version()))
             .max(
                 Comparator.comparingLong(
-                        (Map.Entry<String, CatalogCopy> one) -> mark(one).revision())
-                    .thenComparing(one -> one.getValue().confirmed()));
+                        (Map.Entry<String, CatalogCopy> entry) -> mark(entry).revision())
+                    .thenComparing(entry -> entry.getValue().confirmed()));
     return new Plan(
         newest.map(Map.Entry::getKey),
         newest.map(CatalogRecovery::mark),
@@ -137,8 +138,8 @@ public record CatalogRecovery(LocalGroup local, Env env, Consumer<String> onProg
             .toList());
   }
 
-  private static CatalogVersion mark(Map.Entry<String, CatalogCopy> one) {
-    return one.getValue().records().version();
+  private static CatalogVersion mark(Map.Entry<String, CatalogCopy> entry) {
+    return entry.getValue().records().version();
   }
 
   private static Optional<CatalogView> view(ServerRpc servers)

@@ -174,7 +174,7 @@ public final class FirstHostTakeover {
       content.put("mounted", false); // the server's disk was lost with the host
     Optional<ServerRecord> server =
         here.servers().stream()
-            .filter(one -> name.equals(CONFIGS + one.name() + ".json"))
+            .filter(record -> name.equals(CONFIGS + record.name() + ".json"))
             .findFirst();
     if (server.isPresent()) {
       HostNetworkConfig hosts = here.hosts().orElseThrow();

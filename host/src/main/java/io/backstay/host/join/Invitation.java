@@ -137,8 +137,8 @@ public record Invitation(
       files = all.filter(file -> file.toString().endsWith(".json")).toList();
     }
     for (Path file : files) {
-      Invitation one = read(file);
-      if (one.isValid(now)) open.add(one);
+      Invitation invitation = read(file);
+      if (invitation.isValid(now)) open.add(invitation);
       else Files.deleteIfExists(file);
     }
     return open;

@@ -31,7 +31,7 @@ final class JoinListener implements Closeable {
   private final ServerSocket serverSocket;
   private final Function<JoinRequest, JoinResponse> admission;
   private final Env env;
-  private final RateLimitedLogger refusals;
+  private final RateLimitedLogger rejectionLog;
 
   private final Deque<Socket> pending = new ArrayDeque<>();
 
@@ -39,7 +39,7 @@ final class JoinListener implements Closeable {
       throws IOException {
     this.admission = admission;
     this.env = env;
-    this.refusals = new RateLimitedLogger(LOG, RateLimitedLogger.LINES, env);
+    this.rejectionLog = new RateLimitedLogger(LOG, RateLimitedLogger.LINES, env);
     this.serverSocket = tls.getServerSocketFactory().createServerSocket();
     ((SSLServerSocket) serverSocket).setEnabledProtocols(new String[] {JoinChannel.PROTOCOL});
     serverSocket.setReuseAddress(true);
@@ -93,7 +93,7 @@ final class JoinListener implements Closeable {
       response
           .error()
           .ifPresent(error ->
-              refusals.warn(
+              rejectionLog.warn(
                   "%s at %s was refused: %s"
                       .formatted(
                           request.host(),

@@ -142,10 +142,10 @@ public final class JoinService {
   private Invitation invitation(JoinRequest request) throws BackstayException, IOException {
     String shown = JoinChannel.sha256(request.secret().getBytes(StandardCharsets.US_ASCII));
     return Invitation.find(layout, request.host())
-        .filter(one -> one.isValid(env.now()))
-        .filter(one ->
+        .filter(invitation -> invitation.isValid(env.now()))
+        .filter(invitation ->
             MessageDigest.isEqual(
-                one.secret().getBytes(StandardCharsets.US_ASCII),
+                invitation.secret().getBytes(StandardCharsets.US_ASCII),
                 shown.getBytes(StandardCharsets.US_ASCII)))
         .orElseThrow(() -> refusedError("this invitation is unknown or has expired"));
   }

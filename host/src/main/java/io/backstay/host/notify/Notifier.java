@@ -57,7 +57,7 @@ public record Notifier(
     for (List<Finding> alike :
         byCause(
             second.values(),
-            one -> !notified.containsKey(one.id()) && first.containsKey(one.id()))) {
+            finding -> !notified.containsKey(finding.id()) && first.containsKey(finding.id()))) {
       settings.send(Notification.ofNewFinding(group, env.now(), alike));
       for (Finding finding : alike) notified.put(finding.id(), finding);
       write(notified);
@@ -65,10 +65,10 @@ public record Notifier(
     }
     // While a server is unreachable, a volume's finding can vanish even though the problem remains.
     Predicate<Finding> isResolved =
-        one ->
-            !first.containsKey(one.id())
-                && !second.containsKey(one.id())
-                && (one.volume().isEmpty() || report.unknown().isEmpty());
+        finding ->
+            !first.containsKey(finding.id())
+                && !second.containsKey(finding.id())
+                && (finding.volume().isEmpty() || report.unknown().isEmpty());
     for (List<Finding> alike : byCause(notified.values(), isResolved)) {
       settings.send(Notification.ofResolved(group, env.now(), alike));
       for (Finding finding : alike) notified.remove(finding.id());
@@ -85,7 +85,9 @@ public record Notifier(
         .filter(wanted)
         .collect(
             Collectors.groupingBy(
-                one -> one.server().orElse(one.kind()), LinkedHashMap::new, Collectors.toList()))
+                finding -> finding.server().orElse(finding.kind()),
+                LinkedHashMap::new,
+                Collectors.toList()))
         .values();
   }
 

@@ -364,11 +364,12 @@ public final class GroupController {
   /** Does not wait for a server that 'backstay drill' stopped (rule P18). */
   private Set<String> stoppedByTest(Consumer<String> onProgress) throws IOException {
     Set<String> stopped = new TreeSet<>();
-    for (SimulatedFailure one : layout.simulatedFailures().activeAt(env.now())) {
-      if (one.kind() != SimulatedFailure.Kind.SERVER) continue;
+    for (SimulatedFailure failure : layout.simulatedFailures().activeAt(env.now())) {
+      if (failure.kind() != SimulatedFailure.Kind.SERVER) continue;
       onProgress.accept(
-          "%s until %s, simulated by 'backstay drill'".formatted(one.description(), one.until()));
-      stopped.addAll(one.servers());
+          "%s until %s, simulated by 'backstay drill'"
+              .formatted(failure.description(), failure.until()));
+      stopped.addAll(failure.servers());
     }
     return stopped;
   }
@@ -579,7 +580,8 @@ public final class GroupController {
       GroupFile group, String server, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupFile alone =
-        group.with(group.servers().stream().filter(one -> one.name().equals(server)).toList());
+        group.with(
+            group.servers().stream().filter(record -> record.name().equals(server)).toList());
     ReadinessWaiter readiness =
         new ReadinessWaiter(
             layout, alone, connector.servers(group), () -> connector.runs(group), env);

@@ -94,12 +94,12 @@ final class ProcessWatchdog {
    * @return false if it had already been released
    */
   boolean suspend() {
-    boolean wasKept = !isSuspended;
+    boolean wasWatched = !isSuspended;
     isSuspended = true;
     running = Optional.empty();
     child = Optional.empty();
     dueNanos = env.nanoTime();
-    return wasKept;
+    return wasWatched;
   }
 
   private void onExit() throws InterruptedException {
@@ -122,7 +122,8 @@ final class ProcessWatchdog {
                 exitCode(), new LastOutputReader(layout).readSince(begun, spec.name()), uptime)
             .toCrash(spec.name(), env.now());
     child = Optional.empty();
-    failedToStart = crash.filter(one -> one.cause() == CrashSeries.Cause.FAILED_START).isPresent();
+    failedToStart =
+        crash.filter(series -> series.cause() == CrashSeries.Cause.FAILED_START).isPresent();
     try {
       if (crash.isEmpty() || isSimulated()) return;
       LOG.warn("{} crashed: {}", spec.name(), crash.get().detail());
@@ -141,8 +142,9 @@ final class ProcessWatchdog {
 
   private boolean isSimulated() throws IOException {
     return layout.simulatedFailures().activeAt(env.now()).stream()
-        .anyMatch(one ->
-            one.kind() == SimulatedFailure.Kind.SERVER && one.servers().contains(spec.name()));
+        .anyMatch(failure ->
+            failure.kind() == SimulatedFailure.Kind.SERVER
+                && failure.servers().contains(spec.name()));
   }
 
   private boolean tryAdopt() {

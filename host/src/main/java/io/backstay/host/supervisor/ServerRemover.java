@@ -33,7 +33,7 @@ record ServerRemover(GroupLayout layout, ProcessStopper stopper) {
     Files.deleteIfExists(layout.configFile(server));
     List<String> left = stopper.stopInOrder(List.of(server), onProgress);
     removing
-        .with(group.servers().stream().filter(one -> !one.name().equals(server)).toList())
+        .with(group.servers().stream().filter(record -> !record.name().equals(server)).toList())
         .write(layout);
     return left;
   }

@@ -33,7 +33,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.transfer.TransferListener;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Message;
@@ -118,7 +118,7 @@ final class BucketRecorder {
             .primary("a0")
             .build();
     var records =
-        Brief.catalogRecords(
+        RecordFixtures.catalogRecords(
             new CatalogVersion(new GroupHistory(HISTORY, List.of()), 1),
             group.group(),
             group.servers(),
@@ -142,7 +142,7 @@ final class BucketRecorder {
     var origin =
         new Message.LogOrigin(
             new LogSession(1, new SessionUuid(1, 1), Optional.of(0L), 0),
-            Brief.cut(1, 0, gid, time, Optional.empty(), true, Optional.empty()));
+            RecordFixtures.cut(1, 0, gid, time, Optional.empty(), true, Optional.empty()));
     var empty =
         new PointRecord(
             bucket.newId(),

@@ -13,7 +13,7 @@ import io.backstay.seam.Env;
 import io.backstay.seam.PoolMounts;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryWire;
+import io.backstay.twin.MemoryNetworkFabric;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Network;
@@ -136,7 +136,7 @@ class FailureInjectorTest {
 
   @Test
   void aPartitionClosesConnectionsAndAllowsNoNewOnes() throws IOException, InterruptedException {
-    MemoryWire wire = new MemoryWire(Env.system());
+    MemoryNetworkFabric wire = new MemoryNetworkFabric(Env.system());
     Network p0 = new MemoryNetwork(wire, new Peer("g", "p0", Role.PROXY));
     PartitionedNetwork s0 =
         new PartitionedNetwork(

@@ -13,7 +13,7 @@ import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** No catalog begins with a copy that a node of the group has not signed (rule C4). */
 class CatalogCopyFinderTest {
   private static final Reply.CatalogRecords RECORDS =
-      Brief.catalogRecords(
+      RecordFixtures.catalogRecords(
           new CatalogVersion(new GroupHistory("0000000a", List.of()), 7),
           "g",
           List.of(new ServerRecord("c0", Role.CATALOG, "h0", "h0:1", "")),
@@ -74,7 +74,7 @@ class CatalogCopyFinderTest {
   void aCopyWithAlteredRecordsIsRejected() {
     CatalogCopy genuine = signed(RECORDS, c0);
     Reply.CatalogRecords altered =
-        Brief.catalogRecords(
+        RecordFixtures.catalogRecords(
                 RECORDS.version(),
                 "g",
                 List.of(new ServerRecord("c0", Role.CATALOG, "h0", "elsewhere:1", "")),

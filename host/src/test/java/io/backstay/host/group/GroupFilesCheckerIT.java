@@ -17,7 +17,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
@@ -202,7 +202,7 @@ class GroupFilesCheckerIT {
     }
     CatalogVersion mark = new CatalogVersion(new GroupHistory("0000000a", List.of()), revision);
     Reply.CatalogRecords known =
-        Brief.catalogRecords(mark, group.group(), servers, records, List.of());
+        RecordFixtures.catalogRecords(mark, group.group(), servers, records, List.of());
     Signer signer =
         Signer.load(
             layout.certificatesDirectory().resolve("c0-signing.key"),

@@ -14,10 +14,10 @@ import io.backstay.model.Grant;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.seam.Env;
 import io.backstay.server.ServerConfig;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Peer;
 import io.backstay.workflow.core.RunAttributes;
@@ -145,11 +145,11 @@ class GroupSetupIT {
   @Test
   void aGroupThatWasOffForTwoYearsGetsValidCertificates() throws Exception {
     Instant now = Env.system().now();
-    new GroupSetup(layout(), new FixedTime(now.minus(Duration.ofDays(730))), port -> true)
+    new GroupSetup(layout(), new FixedClockEnv(now.minus(Duration.ofDays(730))), port -> true)
         .create(GroupOptions.DEFAULT);
     make(GroupOptions.DEFAULT);
     try (Stream<Path> files = Files.walk(directory)) {
-      for (Path file : files.filter(one -> one.toString().endsWith(".crt")).toList())
+      for (Path file : files.filter(path -> path.toString().endsWith(".crt")).toList())
         Pem.parseCertificate(Files.readAllBytes(file), file.toString()).checkValidity();
     }
   }
@@ -249,7 +249,7 @@ class GroupSetupIT {
   }
 
   private GroupFile makeByChance(GroupOptions options) throws Exception {
-    ManualTime time = new ManualTime(Instant.parse("2026-11-21T03:00:00Z"), 1);
+    ManualEnv time = new ManualEnv(Instant.parse("2026-11-21T03:00:00Z"), 1);
     try (GroupSetup setup = new GroupSetup(layout(), time, port -> true)) {
       return setup.create(options);
     }

@@ -8,7 +8,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,7 +27,7 @@ class HostCertificatesTest {
   @Test
   void anOperatorCanReadmitTheHost() throws Exception {
     GroupLayout layout = new GroupLayout(directory);
-    CertificateAuthority.create(layout.caDirectory(), "g1", new FixedTime(JOINED))
+    CertificateAuthority.create(layout.caDirectory(), "g1", new FixedClockEnv(JOINED))
         .issue("a1", Role.ARCHIVE, layout.certificatesDirectory());
     GroupFile group =
         GroupFile.forJoiningHost(

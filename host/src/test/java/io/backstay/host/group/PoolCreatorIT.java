@@ -46,10 +46,10 @@ class PoolCreatorIT {
     new GroupSetup(layout, Env.system(), _ -> true).create(options);
   }
 
-  private void assertRefused(GroupOptions options, String why) {
+  private void assertRefused(GroupOptions options, String reason) {
     assertThatThrownBy(() -> make(options))
         .isInstanceOfSatisfying(
-            BackstayException.class, e -> assertThat(e.error().toString()).contains(why));
+            BackstayException.class, e -> assertThat(e.error().toString()).contains(reason));
   }
 
   @Test

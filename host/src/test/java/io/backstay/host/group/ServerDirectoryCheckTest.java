@@ -72,8 +72,8 @@ class ServerDirectoryCheckTest {
     Files.delete(at("a0", "identity"));
     Files.delete(layout.serverDirectory("a0"));
     Files.move(layout.serverDirectory("a1"), layout.serverDirectory("a0"));
-    Path aside = of("a0").replaceLost().orElseThrow();
-    assertThat(aside.resolve("precious")).hasContent("data");
+    Path quarantined = of("a0").replaceLost().orElseThrow();
+    assertThat(quarantined.resolve("precious")).hasContent("data");
     of("a0").claim();
     assertThat(at("a0", "precious")).doesNotExist();
   }

@@ -23,7 +23,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateRequest;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -62,7 +62,7 @@ class JoinServiceTest {
   private String fingerprint;
 
   /** A catalog that records its commands, and connections that may fail. */
-  private final class Catalog implements GroupController.Connector, ServerRpc {
+  private final class FakeCatalog implements GroupController.Connector, ServerRpc {
     @Override
     public ServerRpc servers(GroupFile file) {
       return this;
@@ -106,7 +106,7 @@ class JoinServiceTest {
 
     @Override
     public CatalogView catalog() {
-      return Brief.catalogView(
+      return RecordFixtures.catalogView(
           mark(), group.group(), Instant.EPOCH, group.servers(), Map.of(), Map.of(), List.of());
     }
 
@@ -172,7 +172,7 @@ class JoinServiceTest {
 
   /** Runs the body while the group is listening for invited hosts. */
   private void open(Body body) throws Exception {
-    JoinService joinService = new JoinService(layout, new Catalog(), Env.system());
+    JoinService joinService = new JoinService(layout, new FakeCatalog(), Env.system());
     Thread serving =
         Env.system()
             .fork(
@@ -241,7 +241,7 @@ class JoinServiceTest {
   @Test
   void nothingListensWithoutAnInvitation() throws Exception {
     invite(Duration.ZERO);
-    new JoinService(layout, new Catalog(), Env.system()).serve(() -> true);
+    new JoinService(layout, new FakeCatalog(), Env.system()).serve(() -> true);
     assertThat(layout.invitationsDirectory()).isEmptyDirectory();
   }
 
@@ -268,7 +268,7 @@ class JoinServiceTest {
 
   @Test
   void theListenerEndsWithTheGroupEvenIfAnInvitationIsOpen() throws Exception {
-    new JoinService(layout, new Catalog(), Env.system()).serve(() -> false);
+    new JoinService(layout, new FakeCatalog(), Env.system()).serve(() -> false);
 
     assertThat(layout.invitationsDirectory().resolve("h2.json")).exists();
   }

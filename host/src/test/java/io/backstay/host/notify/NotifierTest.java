@@ -9,7 +9,7 @@ import io.backstay.client.status.Finding;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
-import io.backstay.twin.Schema;
+import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -103,7 +103,7 @@ class NotifierTest {
     assertThat(poll(command, List.of(), List.of())).isEqualTo(1);
     assertThat(poll(command, List.of(), List.of())).isZero();
     assertThat(sent())
-        .extracting(one -> one.path("event").asText())
+        .extracting(notification -> notification.path("event").asText())
         .containsExactly("found", "over");
     assertThat(sent().getFirst().path("text").asText()).contains("a0").contains("backstay up");
   }
@@ -116,9 +116,9 @@ class NotifierTest {
     assertThat(poll(command, List.of(), List.of())).isEqualTo(1);
 
     assertThat(sent())
-        .extracting(one -> one.path("related").toString())
+        .extracting(notification -> notification.path("related").toString())
         .containsOnly("[\"y\",\"z\"]");
-    assertThat(Schema.of("notification").misfits(sent().getFirst())).isEmpty();
+    assertThat(SchemaValidator.of("notification").violations(sent().getFirst())).isEmpty();
   }
 
   @Test

@@ -17,7 +17,7 @@ import io.backstay.model.GroupHistory;
 import io.backstay.model.SignedContent;
 import io.backstay.seam.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
@@ -41,7 +41,7 @@ class CatalogLossHandlerIT {
   @TempDir private Path directory;
   private GroupLayout layout;
   private GroupFile group;
-  private Path kept;
+  private Path catalogDirectory;
   private GroupHistory history = GroupHistory.initial(new Random(1));
 
   @BeforeEach
@@ -50,12 +50,12 @@ class CatalogLossHandlerIT {
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
       group = setup.create(GroupOptions.DEFAULT);
     }
-    kept = Files.createDirectories(layout.serverDirectory("c0").resolve("catalog"));
+    catalogDirectory = Files.createDirectories(layout.serverDirectory("c0").resolve("catalog"));
   }
 
   private void copy(String server, long revision, Instant at) throws IOException {
     Reply.CatalogRecords records =
-        Brief.catalogRecords(
+        RecordFixtures.catalogRecords(
             new CatalogVersion(history, revision), group.group(), List.of(), List.of(), List.of());
     new CatalogCopy(at, records.withProof(signer().sign(Cbor.write(CatalogDigest.of(records)))))
         .store(FileDirectory.openOrCreate(layout.serverDirectory(server)));
@@ -70,7 +70,7 @@ class CatalogLossHandlerIT {
   /** See rule J5. A server that returns from a rehearsal has the highest revision. */
   @Test
   void theNewestCopyIsChosenFromTheHistoryThatMostServersKnow() throws Exception {
-    Files.writeString(kept.resolve("snapshot-0000000004"), "damaged");
+    Files.writeString(catalogDirectory.resolve("snapshot-0000000004"), "damaged");
     GroupHistory original = history;
     copy("a0", 7, NOON);
     copy("p0", 9, NOON.plusSeconds(1));
@@ -84,7 +84,7 @@ class CatalogLossHandlerIT {
     CatalogService catalog =
         new CatalogService(
             group.group(),
-            FileDirectory.openOrCreate(kept),
+            FileDirectory.openOrCreate(catalogDirectory),
             new RecordSigner() {
               @Override
               public SignedContent sign(byte[] content) {
@@ -141,20 +141,21 @@ class CatalogLossHandlerIT {
   void anEmptyDirectoryIsRefusedIfAnotherServerHasACopy() throws Exception {
     copy("a0", 7, NOON);
     assertThat(lost().detectLoss().orElseThrow().reason().found()).contains("a0/catalog-copy");
-    Files.writeString(kept.resolve("log-0000000001"), "");
+    Files.writeString(catalogDirectory.resolve("log-0000000001"), "");
     assertThat(lost().detectLoss()).isPresent();
   }
 
   @Test
   void damagedFilesAreNamedKeptAndReplacedByTheNewestCopy() throws Exception {
-    Files.writeString(kept.resolve("snapshot-0000000004"), "damaged");
+    Files.writeString(catalogDirectory.resolve("snapshot-0000000004"), "damaged");
     assertThat(lost().detectLoss().orElseThrow().reason().found()).contains("snapshot-0000000004");
     copy("a0", 7, NOON);
     copy("s0", 9, NOON.plusSeconds(1));
     copy("p0", 8, NOON.plusSeconds(2));
     assertThat(lost().replaceLostFiles()).contains(NOON.plusSeconds(1));
     assertThat(lost().detectLoss()).isEmpty();
-    assertThat(kept.resolveSibling("catalog-lost-0").resolve("snapshot-0000000004")).exists();
+    assertThat(catalogDirectory.resolveSibling("catalog-lost-0").resolve("snapshot-0000000004"))
+        .exists();
   }
 
   @Test
@@ -162,20 +163,20 @@ class CatalogLossHandlerIT {
     Files.writeString(layout.operatorDirectory().resolve("catalog-copy"), "damaged");
     assertThatThrownBy(() -> lost().replaceLostFiles())
         .hasMessageContaining("no copy of the catalog");
-    assertThat(kept).exists();
+    assertThat(catalogDirectory).exists();
   }
 
   /** Rule N11: the catalog's user makes a link while root replaces the files. */
   @Test
   void theCopyIsNeverWrittenThroughALink(@TempDir Path ofRoot) throws Exception {
     copy("p0", 7, NOON);
-    Files.delete(kept);
+    Files.delete(catalogDirectory);
     AtomicBoolean attacks = new AtomicBoolean(true);
     CompletableFuture<Void> intruder =
         CompletableFuture.runAsync(() -> {
           while (attacks.get()) {
             try {
-              Files.createSymbolicLink(kept, ofRoot);
+              Files.createSymbolicLink(catalogDirectory, ofRoot);
             } catch (IOException e) {
               // The path exists; the attacker retries until it is moved away.
             }
@@ -184,7 +185,7 @@ class CatalogLossHandlerIT {
     try {
       for (int i = 0; i < 50; i++) {
         try {
-          Files.deleteIfExists(kept.resolve(CatalogCopy.FILE));
+          Files.deleteIfExists(catalogDirectory.resolve(CatalogCopy.FILE));
           lost().replaceLostFiles();
         } catch (IOException e) {
           // The attacker can make the replacement fail.

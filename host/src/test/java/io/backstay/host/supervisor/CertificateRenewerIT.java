@@ -8,7 +8,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
 import io.backstay.host.group.OperatorCredentials;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
 import java.nio.file.Files;
@@ -25,19 +25,19 @@ class CertificateRenewerIT {
   private static final Instant MADE = Instant.parse("2026-11-21T08:00:00Z");
 
   @TempDir Path directory;
-  private final Clock clock = new Clock();
+  private final ManualClockEnv clock = new ManualClockEnv();
   private GroupLayout layout;
   private CertificateRenewer renewal;
 
   /** A clock that only the test advances. */
-  private static final class Clock extends ForwardingEnv {
+  private static final class ManualClockEnv extends ForwardingEnv {
     private Instant now = MADE;
 
-    Clock() {
+    ManualClockEnv() {
       super(Env.system());
     }
 
-    void pass(Duration duration) {
+    void advance(Duration duration) {
       now = now.plus(duration);
     }
 
@@ -53,7 +53,7 @@ class CertificateRenewerIT {
 
     @Override
     public void sleep(Duration duration) {
-      pass(duration);
+      advance(duration);
     }
   }
 
@@ -61,7 +61,7 @@ class CertificateRenewerIT {
   void makeGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     GroupFile group =
-        new GroupSetup(layout, new FixedTime(MADE), port -> true).create(GroupOptions.DEFAULT);
+        new GroupSetup(layout, new FixedClockEnv(MADE), port -> true).create(GroupOptions.DEFAULT);
     renewal = new CertificateRenewer(layout, group, clock);
   }
 
@@ -81,10 +81,10 @@ class CertificateRenewerIT {
     Instant first = endOfStorage();
     for (int day = 0; day < 182; day++) {
       renewal.renewIfDue();
-      clock.pass(Duration.ofDays(1));
+      clock.advance(Duration.ofDays(1));
     }
     assertThat(endOfStorage()).isEqualTo(first);
-    clock.pass(Duration.ofDays(1));
+    clock.advance(Duration.ofDays(1));
     renewal.renewIfDue();
 
     Instant renewed = MADE.atOffset(ZoneOffset.UTC).plusDays(183).plusYears(1).toInstant();
@@ -97,7 +97,7 @@ class CertificateRenewerIT {
 
   @Test
   void renewalIsPostponedWhileTheGroupIsBeingChanged() throws Exception {
-    clock.pass(Duration.ofDays(200));
+    clock.advance(Duration.ofDays(200));
     Instant before = endOfStorage();
     try (DirectoryLock change = DirectoryLock.tryAcquire(layout.changeLock()).orElseThrow()) {
       renewal.renewIfDue();
@@ -109,14 +109,14 @@ class CertificateRenewerIT {
 
   @Test
   void aFailedRenewalIsRetriedSoon() throws Exception {
-    clock.pass(Duration.ofDays(200));
+    clock.advance(Duration.ofDays(200));
     Path key = layout.caDirectory().resolve("ca.key");
     byte[] kept = Files.readAllBytes(key);
     Files.delete(key);
     renewal.renewIfDue();
     Files.write(key, kept);
     Instant before = endOfStorage();
-    clock.pass(CertificateRenewer.RETRY_DELAY);
+    clock.advance(CertificateRenewer.RETRY_DELAY);
     renewal.renewIfDue();
     assertThat(endOfStorage()).isAfter(before);
   }

@@ -118,10 +118,10 @@ class ProcessTableIT {
   void aProcessInAContainerIsNotAServerRuleK8() throws IOException {
     process(50, "java", 'S', 1, "--config", "/d/configs/a0.json");
     process(51, "java", 'S', 1, "--config", "/d/configs/a0.json");
-    for (String one : List.of("self", "50", "51"))
+    for (String pid : List.of("self", "50", "51"))
       Files.createSymbolicLink(
-          Files.createDirectories(proc.resolve(one).resolve("ns")).resolve("pid"),
-          Path.of(one.equals("50") ? "pid:[2]" : "pid:[1]"));
+          Files.createDirectories(proc.resolve(pid).resolve("ns")).resolve("pid"),
+          Path.of(pid.equals("50") ? "pid:[2]" : "pid:[1]"));
     assertThat(table.findByArguments(List.of("--config", "/d/configs/a0.json")))
         .extracting(ProcessIdentity::pid)
         .containsExactly(51L);

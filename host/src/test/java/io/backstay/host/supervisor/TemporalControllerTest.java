@@ -100,7 +100,7 @@ class TemporalControllerTest {
   }
 
   @Test
-  void aNewGenerationSetsTheDatabaseAsideOnce() throws Exception {
+  void aNewGenerationQuarantinesTheDatabaseOnce() throws Exception {
     activate(new ActiveHost("c0", 2, Optional.empty()));
     assertThat(startsTemporal()).isTrue();
     assertThat(layout.temporalDatabaseFile()).doesNotExist();

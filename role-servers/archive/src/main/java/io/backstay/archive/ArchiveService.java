@@ -357,7 +357,7 @@ public final class ArchiveService implements RoleService {
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
-                  .filter(one -> list.includes(one.volume()))
+                  .filter(volume -> list.includes(volume.volume()))
                   .map(this::info)
                   .toList(),
               buckets.info(list::includes));
@@ -418,7 +418,7 @@ public final class ArchiveService implements RoleService {
     if (store
         .get(remoteRead.volume())
         .record()
-        .flatMap(one -> VmDisk.parse(one.device()))
+        .flatMap(record -> VmDisk.parse(record.device()))
         .isEmpty())
       throw new BackstayException(
           ErrorCode.UNKNOWN_VOLUME, "no VM disk %s is kept here".formatted(remoteRead.volume()));

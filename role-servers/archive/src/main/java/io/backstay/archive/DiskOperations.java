@@ -78,9 +78,11 @@ final class DiskOperations {
         if (runs.size() > RUNS_MAX) tracked.remove(runs.removeFirst());
         file.publish(new AppliedRuns(runs));
       }
-      TrackedOperation one = new TrackedOperation(work, new PoolOperation(start, archive, env));
+      TrackedOperation operation =
+          new TrackedOperation(work, new PoolOperation(start, archive, env));
       return poll(
-          tracked.merge(run, one, (old, _) -> old.operation.isRetriedBy(start) ? one : old));
+          tracked.merge(
+              run, operation, (old, _) -> old.operation.isRetriedBy(start) ? operation : old));
     }
   }
 
@@ -132,30 +134,30 @@ final class DiskOperations {
 
   /** Only stops following: the change stays, and the pool goes on repairing. */
   Optional<OperationReport> cancel(String operation) {
-    return find(operation).map(one -> one.operation.cancel());
+    return find(operation).map(trackedOperation -> trackedOperation.operation.cancel());
   }
 
   private Optional<TrackedOperation> find(String operation) {
     return Optional.ofNullable(tracked.get(Command.StartOperation.runIdOf(operation)));
   }
 
-  private OperationReport poll(TrackedOperation one) {
-    PoolOperation operation = one.operation;
+  private OperationReport poll(TrackedOperation trackedOperation) {
+    PoolOperation operation = trackedOperation.operation;
     PoolInfo info = pool.info();
     PoolInfo.RepairProgress repair = info.repair();
     if (info.state() == PoolInfo.State.UNAVAILABLE) {
       // The pool may stay unavailable until the operator has given up further disks.
       boolean isLasting = operation.markWaiting(info.reason()).compareTo(OPEN_TIMEOUT) > 0;
-      if (isLasting && one.work.change() == PoolWork.DiskAction.FAIL)
-        operation.finish(result(one.work, info));
-    } else if (isLeaving(one.work, info)) {
+      if (isLasting && trackedOperation.work.change() == PoolWork.DiskAction.FAIL)
+        operation.finish(result(trackedOperation.work, info));
+    } else if (isLeaving(trackedOperation.work, info)) {
       if (operation.markWaiting("the empty disk is leaving the pool").compareTo(LEAVE_TIMEOUT) > 0)
-        operation.finish(result(one.work, info));
+        operation.finish(result(trackedOperation.work, info));
     } else if (repair.queuedFiles() > 0 && !info.failures().isEmpty()) {
       operation.markWaiting(String.join("; ", info.failures()));
     } else if (repair.counted()) {
       operation.recordProgress(repair.doneBytes(), repair.doneBytes() + repair.queuedBytes());
-      if (repair.queuedFiles() == 0) operation.finish(result(one.work, info));
+      if (repair.queuedFiles() == 0) operation.finish(result(trackedOperation.work, info));
     }
     return operation.report();
   }

@@ -49,10 +49,10 @@ record HealReadService(
     DiffStore diffs = diffStores.diffStore(wanted.volume());
     Optional<StoredDiff> kept =
         diffs.all().touching(wanted.gid(), wanted.gid()).stream()
-            .filter(one ->
-                DiffSidecar.fileNameOf(one.session().number(), one.diff()).equals(sidecarName))
+            .filter(diff ->
+                DiffSidecar.fileNameOf(diff.session().number(), diff.diff()).equals(sidecarName))
             .findFirst();
-    Optional<DiffStore.Pin> pinned = kept.flatMap(one -> diffs.pin(List.of(one)));
+    Optional<DiffStore.Pin> pinned = kept.flatMap(diff -> diffs.pin(List.of(diff)));
     if (pinned.isEmpty()) return none(wanted);
     try (DiffStore.Pin pin = pinned.get();
         BlockDevice device = pin.open(kept.get())) {

@@ -79,7 +79,7 @@ final class ObjectCheckRunner {
   private void evictOne() throws BackstayException {
     PoolOperation ended =
         operations.values().stream()
-            .filter(one -> !one.isRunning())
+            .filter(operation -> !operation.isRunning())
             .findFirst()
             .orElseThrow(() ->
                 new BackstayException(

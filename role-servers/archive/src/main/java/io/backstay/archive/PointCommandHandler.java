@@ -117,7 +117,7 @@ record PointCommandHandler(
           RestorablePoints restorables = points.restorablePoints(before);
           restorables.require(hold.gid(), "hold a point");
           ArchiveVolume now =
-              before.withoutHolds(one -> context.holdClock().isExpired(one.expiry()));
+              before.withoutHolds(existing -> context.holdClock().isExpired(existing.expiry()));
           // The newest point is always kept.
           if (restorables.newest().orElseThrow().gid() != hold.gid())
             requireHoldQuota(now, hold.gid());
@@ -133,7 +133,7 @@ record PointCommandHandler(
   static void requireHoldQuota(ArchiveVolume volume, long gid) throws BackstayException {
     Set<Long> held =
         volume.holds().stream()
-            .filter(one -> !one.isLock() && !one.isReplicaHoldId())
+            .filter(hold -> !hold.isLock() && !hold.isReplicaHoldId())
             .map(Hold::gid)
             .collect(Collectors.toSet());
     if (held.size() < HELD_POINTS_MAX || held.contains(gid)) return;

@@ -74,7 +74,7 @@ record PointSender(
       throws BackstayException, IOException {
     String storage = channel.peer().name();
     if (before.record().map(VolumeRecord::storages).stream()
-        .noneMatch(each -> each.contains(storage)))
+        .noneMatch(storages -> storages.contains(storage)))
       throw new BackstayException(
           ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
               .attempted("send %s to %s".formatted(open.volume(), storage)));

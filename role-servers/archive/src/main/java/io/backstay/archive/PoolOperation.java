@@ -28,7 +28,7 @@ final class PoolOperation {
   private Optional<WaitReason> waiting = Optional.empty();
   private State state = State.RUNNING;
   private Optional<WorkResult> result = Optional.empty();
-  private Optional<ErrorInfo> refusal = Optional.empty();
+  private Optional<ErrorInfo> error = Optional.empty();
 
   PoolOperation(Command.StartOperation start, String archive, Env env) {
     this.start = start;
@@ -76,7 +76,7 @@ final class PoolOperation {
       if (state != State.RUNNING) return;
       state = outcome;
       result = found;
-      refusal = reason;
+      error = reason;
       waiting = Optional.empty();
     }
   }
@@ -112,7 +112,7 @@ final class PoolOperation {
           lastProgress,
           waiting,
           result,
-          refusal,
+          error,
           start.requester(),
           Optional.empty());
     }

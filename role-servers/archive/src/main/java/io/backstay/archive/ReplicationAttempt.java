@@ -175,8 +175,8 @@ final class ReplicationAttempt {
   private static List<Point> commonPoints(RestorablePoints local, List<Point> remote) {
     List<Point> points = local.points();
     return remote.stream()
-        .filter(one -> one.clean() && local.has(one.gid()))
-        .filter(one -> points.get(local.countBefore(one.gid())).time().equals(one.time()))
+        .filter(point -> point.clean() && local.has(point.gid()))
+        .filter(point -> points.get(local.countBefore(point.gid())).time().equals(point.time()))
         .toList();
   }
 

@@ -7,7 +7,7 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
 import io.backstay.server.ServerProcess;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryMounts;
+import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.wire.PoolInfo;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class PoolKitCopierTest {
   @Test
   void aHangingDiskDoesNotKeepTheKitFromTheOthers() throws Exception {
-    MemoryMounts mounts = new MemoryMounts();
+    MemoryPoolMounts mounts = new MemoryPoolMounts();
     List<PoolInfo.Disk> disks = new ArrayList<>();
     for (String path : List.of("/d0", "/d1")) {
       mounts.mount(path);

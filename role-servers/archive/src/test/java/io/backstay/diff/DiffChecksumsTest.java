@@ -107,7 +107,7 @@ class DiffChecksumsTest {
   }
 
   private void assertNoticed(long position) throws IOException {
-    disk.rot("/diffs/large", position, 1);
+    disk.flipBit("/diffs/large", position, 1);
     assertThatThrownBy(this::readRecords).isInstanceOf(CorruptDiffException.class);
     assertThat(isAcceptedInOrder()).isFalse();
   }

@@ -38,7 +38,7 @@ public final class ObjectLockPolicy {
     this.begunNanos = env.nanoTime();
     if (lock.isZero()
         || storeTime
-            .filter(one -> Duration.between(one, begun).abs().compareTo(SKEW_MAX) < 0)
+            .filter(time -> Duration.between(time, begun).abs().compareTo(SKEW_MAX) < 0)
             .isPresent()) return;
     throw new BucketException(
         ErrorInfo.of(
@@ -69,8 +69,8 @@ public final class ObjectLockPolicy {
   }
 
   /** The end of the protection by two locks that are both needed. */
-  public static Optional<Instant> earlierExpiry(Optional<Instant> one, Optional<Instant> other) {
-    return one.flatMap(first -> other.map(second -> first.isBefore(second) ? first : second));
+  public static Optional<Instant> earlierExpiry(Optional<Instant> expiry, Optional<Instant> other) {
+    return expiry.flatMap(first -> other.map(second -> first.isBefore(second) ? first : second));
   }
 
   Instant now() {

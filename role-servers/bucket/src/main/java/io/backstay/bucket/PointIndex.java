@@ -111,7 +111,7 @@ public final class PointIndex {
     for (Map<String, LoadedRecord> series : bySeries.values())
       points.addAll(points(series, unusable));
     points.sort(
-        Comparator.comparingLong((StoredPoint one) -> one.record().point().gid())
+        Comparator.comparingLong((StoredPoint point) -> point.record().point().gid())
             .thenComparing(StoredPoint::received));
     return new Listing(points, List.copyOf(unusable));
   }
@@ -123,23 +123,23 @@ public final class PointIndex {
       Map<String, LoadedRecord> series, List<UnusableRecord> unusable) {
     Map<String, StoredPoint> byId = new HashMap<>();
     // A diff has a higher gid than its base, so the base is always linked first.
-    for (LoadedRecord one :
+    for (LoadedRecord loaded :
         series.values().stream()
             .sorted(Comparator.comparingLong(loadedRecord -> loadedRecord.record.point().gid()))
             .toList()) {
-      PointRecord record = one.record;
+      PointRecord record = loaded.record;
       Optional<StoredPoint> base = record.base().map(byId::get);
       if (record.base().isPresent() && base.isEmpty()) {
         unusable.add(
             new UnusableRecord(
-                one.entry.received(),
+                loaded.entry.received(),
                 "gid %d needs an earlier record that is missing".formatted(record.point().gid())));
         continue;
       }
       long bytes = record.pieces().bytes() + base.map(StoredPoint::downloadBytes).orElse(0L);
       byId.put(
           record.id(),
-          new StoredPoint(one.entry.object(), record, base, one.entry.received(), bytes));
+          new StoredPoint(loaded.entry.object(), record, base, loaded.entry.received(), bytes));
     }
     return series.keySet().stream().map(byId::get).filter(Objects::nonNull).toList();
   }

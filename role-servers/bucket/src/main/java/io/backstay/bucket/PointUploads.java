@@ -23,8 +23,8 @@ public record PointUploads(List<StoredPoint> all) {
   public static PointUploads of(StoredPoint first, List<StoredPoint> listed) {
     Stream<StoredPoint> others =
         listed.stream()
-            .filter(
-                one -> one.record().matches(first.point()) && !one.object().equals(first.object()))
+            .filter(point ->
+                point.record().matches(first.point()) && !point.object().equals(first.object()))
             .sorted(Comparator.comparing(StoredPoint::received));
     return new PointUploads(Stream.concat(Stream.of(first), others).toList());
   }

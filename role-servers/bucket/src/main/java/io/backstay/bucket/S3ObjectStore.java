@@ -133,7 +133,8 @@ final class S3ObjectStore implements ObjectStore {
             .bucket(bucket)
             .key(prefix + name)
             .contentMD5(md5(content))
-            .overrideConfiguration(one -> one.apiCallAttemptTimeout(transferTimeout(bytes)));
+            .overrideConfiguration(
+                builder -> builder.apiCallAttemptTimeout(transferTimeout(bytes)));
     lockedUntil.ifPresent(until ->
         request.objectLockMode(ObjectLockMode.COMPLIANCE).objectLockRetainUntilDate(until));
     var body =
@@ -209,7 +210,7 @@ final class S3ObjectStore implements ObjectStore {
     String version = toS3Version(object);
     long deadline = env.nanoTime() + transferTimeout(object.bytes()).toNanos();
     try (var body =
-        client.getObject(one -> one.bucket(bucket).key(key(object)).versionId(version))) {
+        client.getObject(builder -> builder.bucket(bucket).key(key(object)).versionId(version))) {
       Long bytes = body.response().contentLength();
       if (bytes != null && bytes != object.bytes()) {
         body.abort();
@@ -235,7 +236,7 @@ final class S3ObjectStore implements ObjectStore {
           String version = toS3Version(found);
           Long bytes =
               client
-                  .headObject(one -> one.bucket(bucket).key(key(found)).versionId(version))
+                  .headObject(builder -> builder.bucket(bucket).key(key(found)).versionId(version))
                   .contentLength();
           if (bytes != null && bytes != object.bytes())
             throw BucketException.sizeMismatch(object, bytes);
@@ -256,10 +257,14 @@ final class S3ObjectStore implements ObjectStore {
     int pages = 0;
     for (var page : client.listObjectsV2Paginator(all -> all.bucket(bucket).prefix(start))) {
       requireWithinLimit(++pages);
-      for (S3Object one : page.contents())
+      for (S3Object object : page.contents())
         visitor.visit(
             entry(
-                one.key(), null, one.size(), kind(one.storageClassAsString()), one.lastModified()));
+                object.key(),
+                null,
+                object.size(),
+                kind(object.storageClassAsString()),
+                object.lastModified()));
     }
   }
 
@@ -272,17 +277,17 @@ final class S3ObjectStore implements ObjectStore {
               .firstMatchingHeader("Server")
               .filter(name -> name.startsWith("SeaweedFS"))
               .isPresent();
-      for (ObjectVersion one : page.versions())
+      for (ObjectVersion version : page.versions())
         visitor.visit(
             entry(
-                one.key(),
-                one.versionId(),
-                one.size(),
-                kind(one.storageClassAsString()),
-                isSeaweed ? receivedBySeaweed(one) : one.lastModified()));
-      for (DeleteMarkerEntry one : page.deleteMarkers())
+                version.key(),
+                version.versionId(),
+                version.size(),
+                kind(version.storageClassAsString()),
+                isSeaweed ? receivedBySeaweed(version) : version.lastModified()));
+      for (DeleteMarkerEntry marker : page.deleteMarkers())
         visitor.visit(
-            entry(one.key(), one.versionId(), 0L, Kind.DELETE_MARKER, one.lastModified()));
+            entry(marker.key(), marker.versionId(), 0L, Kind.DELETE_MARKER, marker.lastModified()));
     }
   }
 
@@ -337,7 +342,7 @@ final class S3ObjectStore implements ObjectStore {
   public boolean delete(ObjectRef object) throws IOException {
     String version = toS3Version(object);
     try {
-      client.deleteObject(one -> one.bucket(bucket).key(key(object)).versionId(version));
+      client.deleteObject(builder -> builder.bucket(bucket).key(key(object)).versionId(version));
       return true;
     } catch (SdkException | UncheckedIOException e) {
       if (S3ErrorTranslator.isDenied(e)) return false;
@@ -355,8 +360,9 @@ final class S3ObjectStore implements ObjectStore {
         found -> {
           String version = toS3Version(found);
           try {
-            client.putObjectRetention(one ->
-                one.bucket(bucket)
+            client.putObjectRetention(builder ->
+                builder
+                    .bucket(bucket)
                     .key(key(found))
                     .versionId(version)
                     .retention(lock ->
@@ -373,7 +379,8 @@ final class S3ObjectStore implements ObjectStore {
     try {
       ObjectLockRetention lock =
           client
-              .getObjectRetention(one -> one.bucket(bucket).key(key(object)).versionId(version))
+              .getObjectRetention(
+                  builder -> builder.bucket(bucket).key(key(object)).versionId(version))
               .retention();
       return lock.mode() == ObjectLockRetentionMode.COMPLIANCE
           && !lock.retainUntilDate().isBefore(until);
@@ -386,7 +393,7 @@ final class S3ObjectStore implements ObjectStore {
   public Optional<Instant> serverTime() throws IOException {
     try {
       return client
-          .headBucket(one -> one.bucket(bucket))
+          .headBucket(builder -> builder.bucket(bucket))
           .sdkHttpResponse()
           .firstMatchingHeader("Date")
           .map(date -> DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
@@ -399,7 +406,7 @@ final class S3ObjectStore implements ObjectStore {
   public Optional<List<String>> harmfulLifecycleRules() throws IOException {
     try {
       return Optional.of(
-          client.getBucketLifecycleConfiguration(one -> one.bucket(bucket)).rules().stream()
+          client.getBucketLifecycleConfiguration(builder -> builder.bucket(bucket)).rules().stream()
               .filter(this::isHarmful)
               .limit(RULES_MAX)
               .map(rule -> Objects.requireNonNullElse(rule.id(), "(no name)"))
@@ -418,18 +425,23 @@ final class S3ObjectStore implements ObjectStore {
     var filter = Optional.ofNullable(rule.filter());
     String start =
         filter
-            .map(one -> one.and() == null ? one.prefix() : one.and().prefix())
+            .map(ruleFilter ->
+                ruleFilter.and() == null ? ruleFilter.prefix() : ruleFilter.and().prefix())
             .orElse(Objects.requireNonNullElse(rule.prefix(), ""));
     boolean needsTags =
         filter
-            .filter(one -> one.tag() != null || one.and() != null && !one.and().tags().isEmpty())
+            .filter(ruleFilter ->
+                ruleFilter.tag() != null
+                    || ruleFilter.and() != null && !ruleFilter.and().tags().isEmpty())
             .isPresent();
     boolean expires =
         Optional.ofNullable(rule.expiration())
-            .filter(one -> one.date() != null || one.days() != null && one.days() > 0)
+            .filter(expiration ->
+                expiration.date() != null || expiration.days() != null && expiration.days() > 0)
             .isPresent();
     boolean freezes =
-        rule.transitions().stream().anyMatch(one -> kind(one.storageClassAsString()) == Kind.COLD);
+        rule.transitions().stream()
+            .anyMatch(transition -> kind(transition.storageClassAsString()) == Kind.COLD);
     return rule.status() == ExpirationStatus.ENABLED
         && !needsTags
         && (prefix.startsWith(start) || start.startsWith(prefix))

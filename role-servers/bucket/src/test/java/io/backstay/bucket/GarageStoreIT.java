@@ -20,11 +20,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("s3")
 class GarageStoreIT extends ObjectStoreContract {
   private static final AtomicInteger BUCKETS = new AtomicInteger();
-  private static LiveStore live;
+  private static LocalS3Server live;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
-    live = LiveStore.garage(directory);
+    live = LocalS3Server.startGarage(directory);
   }
 
   @AfterAll
@@ -35,8 +35,8 @@ class GarageStoreIT extends ObjectStoreContract {
   @Override
   ObjectStore open() {
     return ObjectStore.open(
-        live.plainBucket("bucket" + BUCKETS.incrementAndGet()),
-        Optional.of(LiveStore.KEYS),
+        live.createPlainBucket("bucket" + BUCKETS.incrementAndGet()),
+        Optional.of(LocalS3Server.KEYS),
         Env.system());
   }
 

@@ -19,7 +19,7 @@ public class RecordFuzzTest {
 
   public static void fuzzerTestOneInput(byte[] input) throws Exception {
 
-    MemoryStore store = new MemoryStore(() -> Instant.EPOCH);
+    MemoryObjectStore store = new MemoryObjectStore(() -> Instant.EPOCH);
     EncryptedBucket bucket = new EncryptedBucket(store, KEY, Env.system());
     // The seed's names are replaced, because they depend on the key.
     String volume = KEY.pseudonym("vol0");

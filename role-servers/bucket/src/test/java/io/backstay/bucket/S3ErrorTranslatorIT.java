@@ -24,27 +24,28 @@ import org.junit.jupiter.params.provider.CsvSource;
 class S3ErrorTranslatorIT {
   private static final ObjectRef PIECE = new ObjectRef("pieces/1", "v1", 1000);
 
-  private static ErrorInfo refusalOfDownload(HttpHandler answer) throws IOException {
+  private static ErrorInfo downloadError(HttpHandler answer) throws IOException {
     HttpServer server =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext("/bucket/pieces/", answer);
     server.createContext("/", answering(200, "<ListVersionsResult/>"));
     server.start();
     try {
-      return refusalOfDownload(server.getAddress().getPort());
+      return downloadError(server.getAddress().getPort());
     } finally {
       server.stop(0);
     }
   }
 
-  private static ErrorInfo refusalOfDownload(int port) throws IOException {
+  private static ErrorInfo downloadError(int port) throws IOException {
     var address =
         new BucketAddress(
             "s3://bucket",
             Optional.of("http://127.0.0.1:" + port),
             Optional.empty(),
             Optional.empty());
-    try (ObjectStore store = ObjectStore.open(address, Optional.of(LiveStore.KEYS), Env.system())) {
+    try (ObjectStore store =
+        ObjectStore.open(address, Optional.of(LocalS3Server.KEYS), Env.system())) {
       return catchThrowableOfType(
               BucketException.class, () -> EncryptedBucket.download(store, PIECE))
           .error();
@@ -72,17 +73,17 @@ class S3ErrorTranslatorIT {
       int status, String error, ErrorCode code, String words) throws IOException {
     String body =
         "<Error><Code>%s</Code><Message>for %s</Message></Error>"
-            .formatted(error, LiveStore.KEYS.accessKey());
-    ErrorInfo refusal = refusalOfDownload(answering(status, body));
+            .formatted(error, LocalS3Server.KEYS.accessKey());
+    ErrorInfo refusal = downloadError(answering(status, body));
     assertThat(refusal.code()).isEqualTo(code);
     assertThat(refusal.message()).contains(words);
-    assertThat(refusal.toString()).doesNotContain(LiveStore.KEYS.accessKey());
+    assertThat(refusal.toString()).doesNotContain(LocalS3Server.KEYS.accessKey());
   }
 
   @Test
   void aConnectionThatBreaksDuringADownloadIsNotDamage() throws IOException {
     ErrorInfo error =
-        refusalOfDownload(exchange -> {
+        downloadError(exchange -> {
           exchange.sendResponseHeaders(200, PIECE.bytes());
           exchange.getResponseBody().write(new byte[100]);
           exchange.getResponseBody().flush();
@@ -93,13 +94,13 @@ class S3ErrorTranslatorIT {
 
   @Test
   void aStoreThatIsDownIsUnreachable() throws IOException {
-    assertThat(refusalOfDownload(1).code()).isEqualTo(ErrorCode.UNREACHABLE);
+    assertThat(downloadError(1).code()).isEqualTo(ErrorCode.UNREACHABLE);
   }
 
   @Test
   void anEndlessErrorIsCutOff() throws IOException {
     ErrorInfo error =
-        refusalOfDownload(exchange -> {
+        downloadError(exchange -> {
           exchange.sendResponseHeaders(403, 0);
           exchange.getResponseBody().write("<Error><Message>".getBytes(UTF_8));
           while (true) exchange.getResponseBody().write("x".repeat(65536).getBytes(UTF_8));

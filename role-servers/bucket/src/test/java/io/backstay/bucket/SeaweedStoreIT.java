@@ -28,11 +28,11 @@ import software.amazon.awssdk.services.s3.model.LifecycleRule;
 @Tag("s3")
 class SeaweedStoreIT extends ObjectStoreContract {
   private static final AtomicInteger BUCKETS = new AtomicInteger();
-  private static LiveStore live;
+  private static LocalS3Server live;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
-    live = LiveStore.seaweed(directory);
+    live = LocalS3Server.startSeaweed(directory);
   }
 
   @AfterAll
@@ -42,11 +42,11 @@ class SeaweedStoreIT extends ObjectStoreContract {
 
   @Override
   ObjectStore open() {
-    return at(live.lockedBucket("bucket" + BUCKETS.incrementAndGet()));
+    return at(live.createLockedBucket("bucket" + BUCKETS.incrementAndGet()));
   }
 
   private static ObjectStore at(BucketAddress address) {
-    return ObjectStore.open(address, Optional.of(LiveStore.KEYS), Env.system());
+    return ObjectStore.open(address, Optional.of(LocalS3Server.KEYS), Env.system());
   }
 
   private static EncryptedBucket bucket(ObjectStore store) {
@@ -67,7 +67,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
 
   @Test
   void aBucketWithoutObjectLockWorksButIsRefusedForLocks() throws Exception {
-    ObjectStore store = at(live.plainBucket("plain"));
+    ObjectStore store = at(live.createPlainBucket("plain"));
     EncryptedBucket bucket = bucket(store);
     assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
         .hasMessageContaining("lock");
@@ -81,13 +81,14 @@ class SeaweedStoreIT extends ObjectStoreContract {
 
   @Test
   void theOriginalIsFoundUnderNewerVersionsAndDeleteMarkers() throws Exception {
-    ObjectStore store = at(live.lockedBucket("hidden"));
+    ObjectStore store = at(live.createLockedBucket("hidden"));
     String name = "kits/0123456789abcdef/0123456789abcdef";
     ObjectRef original = put(store, name, "original");
     live.client()
         .putObject(
-            one -> one.bucket("hidden").key("site/" + name), RequestBody.fromString("forged"));
-    live.client().deleteObject(one -> one.bucket("hidden").key("site/" + name));
+            builder -> builder.bucket("hidden").key("site/" + name),
+            RequestBody.fromString("forged"));
+    live.client().deleteObject(builder -> builder.bucket("hidden").key("site/" + name));
     assertThat(EncryptedBucket.listFirstVersions(store, "kits/"))
         .extracting(ObjectStore.Entry::object)
         .containsExactly(original);
@@ -108,7 +109,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
 
   @Test
   void wrongCredentialsAndAMissingBucketAreNamed() {
-    var wrong = new BucketCredentials(LiveStore.KEYS.accessKey(), "wrong", Optional.empty());
+    var wrong = new BucketCredentials(LocalS3Server.KEYS.accessKey(), "wrong", Optional.empty());
     assertThatThrownBy(() ->
             listed(ObjectStore.open(live.address("ready"), Optional.of(wrong), Env.system()), ""))
         .hasMessageContaining("rejects the credentials");
@@ -118,19 +119,20 @@ class SeaweedStoreIT extends ObjectStoreContract {
 
   @Test
   void onlyLifecycleRulesThatAffectThePrefixAreReported() throws Exception {
-    ObjectStore store = at(live.plainBucket("rules"));
+    ObjectStore store = at(live.createPlainBucket("rules"));
     assertThat(store.harmfulLifecycleRules()).contains(List.of());
     Function<String, LifecycleRule> expiring =
         prefix ->
             LifecycleRule.builder()
                 .id(prefix)
                 .status(ExpirationStatus.ENABLED)
-                .filter(one -> one.prefix(prefix + "/"))
-                .expiration(one -> one.days(30))
+                .filter(builder -> builder.prefix(prefix + "/"))
+                .expiration(builder -> builder.days(30))
                 .build();
     live.client()
-        .putBucketLifecycleConfiguration(one ->
-            one.bucket("rules")
+        .putBucketLifecycleConfiguration(builder ->
+            builder
+                .bucket("rules")
                 .lifecycleConfiguration(
                     all -> all.rules(expiring.apply("site"), expiring.apply("logs"))));
     assertThat(store.harmfulLifecycleRules()).contains(List.of("site"));

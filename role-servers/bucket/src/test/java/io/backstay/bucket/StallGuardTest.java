@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.Env;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class StallGuardTest {
-  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
   private final StallGuard guard = new StallGuard(Path.of("/mnt/nfs"), time);
 
   @Test

@@ -171,7 +171,7 @@ public final class CatalogNode implements RoleService {
     if (!leader.equals(loggedLeader))
       LOG.info(
           "{} in term {}",
-          leader.map(one -> one + " leads the catalog").orElse("the catalog has no leader"),
+          leader.map(node -> node + " leads the catalog").orElse("the catalog has no leader"),
           store.term());
     loggedLeader = leader;
 
@@ -426,7 +426,7 @@ public final class CatalogNode implements RoleService {
         } catch (IOException | BackstayException e) {
           if (mode.equals(before)) throw e;
           yield notLeaderReply(); // The store was switched meanwhile, so the caller should try
-                                  // again.
+          // again.
         }
       }
       default -> service.handle(peer, command);
@@ -463,17 +463,17 @@ public final class CatalogNode implements RoleService {
     return new NodeInfo(
         name,
         state(now),
-        store.map(one -> one.identity().id()),
-        store.map(one -> one.identity().cluster()),
+        store.map(catalogStore -> catalogStore.identity().id()),
+        store.map(catalogStore -> catalogStore.identity().cluster()),
         store.map(RaftCatalogStore::term).orElse(0L),
         store.map(RaftCatalogStore::lastIndex).orElse(revision),
         store.map(RaftCatalogStore::commitIndex).orElse(revision),
         now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftCatalogStore::leader),
         List.copyOf(members.voters()),
         List.copyOf(members.standbys()),
-        store.filter(one -> !one.isMembershipStable()).isPresent(),
+        store.filter(catalogStore -> !catalogStore.isMembershipStable()).isPresent(),
         peers.peerStates(),
-        state.flatMap(one -> one.nodes().signed()),
+        state.flatMap(catalogState -> catalogState.nodes().signed()),
         env.now(),
         now instanceof Mode.Damaged damaged ? Optional.of(damaged.reason()) : Optional.empty(),
         details ? Optional.of(details(state)) : Optional.empty());
@@ -496,7 +496,7 @@ public final class CatalogNode implements RoleService {
     return new NodeInfo.Details(
         raft().map(RaftCatalogStore::lastTerm).orElse(0L),
         state.map(CatalogState::mark),
-        state.map(one -> Cbor.sortedHash(one.snapshot())).orElse(""),
+        state.map(catalogState -> Cbor.sortedHash(catalogState.snapshot())).orElse(""),
         state.filter(service::isRolledBack).isPresent(),
         context.hasNotifications(),
         context.operatorCount(),

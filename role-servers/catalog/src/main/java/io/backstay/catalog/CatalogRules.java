@@ -174,7 +174,9 @@ final class CatalogRules {
       Command.WriteVolumeRecord write, Optional<VolumeEntry> stored) {
     if (isFirstVersion(write))
       return write.epoch() > 0 ? write.record().asNewVolume(write.epoch()) : write.record();
-    return write.record().withCreatedVersion(stored.flatMap(one -> one.record().createdVersion()));
+    return write
+        .record()
+        .withCreatedVersion(stored.flatMap(volume -> volume.record().createdVersion()));
   }
 
   /**
@@ -225,8 +227,8 @@ final class CatalogRules {
   // ---- reservations
 
   private static Decision reserve(CatalogState state, Command.ReserveVolume wanted, Instant now) {
-    Optional<ErrorInfo> refusal = errorOf(state, wanted);
-    if (refusal.isPresent()) return refused(state, refusal.get());
+    Optional<ErrorInfo> error = errorOf(state, wanted);
+    if (error.isPresent()) return refused(state, error.get());
     if (state.ended().containsKey(wanted.originalRunId()))
       return refused(
           state,
@@ -425,7 +427,7 @@ final class CatalogRules {
     String holders =
         state.holders(volume).stream()
             .map(held -> "epoch %d of %s".formatted(held.epoch(), held.workflowId()))
-            .reduce((one, other) -> one + ", " + other)
+            .reduce((joined, other) -> joined + ", " + other)
             .orElse("no reservation, last epoch " + state.lastEpoch(volume));
     return ErrorInfo.of(
             ErrorCode.FENCED,

@@ -117,7 +117,7 @@ record CatalogState(
     }
 
     private static long ofSigned(List<SignedContent> permissions) {
-      return permissions.stream().mapToLong(one -> Cbor.write(one).length).sum();
+      return permissions.stream().mapToLong(content -> Cbor.write(content).length).sum();
     }
 
     private static long of(List<Reservation> reservations) {
@@ -316,10 +316,10 @@ record CatalogState(
 
   private static void add(SortedMap<String, List<SignedContent>> paths, SignedContent permission)
       throws MalformedFrameException {
-    List<SignedContent> one = List.of(permission);
+    List<SignedContent> added = List.of(permission);
     paths.merge(
         SignatureVerifier.decodePathsUnverified(permission).volume(),
-        one,
+        added,
         (before, next) -> Stream.concat(before.stream(), next.stream()).toList());
   }
 
@@ -329,7 +329,7 @@ record CatalogState(
     if (change instanceof CatalogChange.RunEnded(String run, Instant _)) after.remove(run);
     if (change instanceof CatalogChange.GrantDeposited(SignedContent signed, Instant at)) {
       GrantEntry next = GrantEntry.of(signed);
-      after.values().removeIf(one -> one.grant().expiry().isBefore(at));
+      after.values().removeIf(grant -> grant.grant().expiry().isBefore(at));
       after.put(next.grant().run(), next);
     }
     return after;
@@ -347,7 +347,7 @@ record CatalogState(
     int surplus = ended.size() - ENDED_RETAINED_MIN;
     if (surplus <= 0) return;
     ended.entrySet().stream()
-        .filter(one -> isForgotten(one.getValue(), now))
+        .filter(entry -> isForgotten(entry.getValue(), now))
         .sorted(Map.Entry.comparingByValue())
         .limit(surplus)
         .map(Map.Entry::getKey)
@@ -395,12 +395,12 @@ record CatalogState(
         ended,
         allPaths(),
         grants.values().stream().map(GrantEntry::signed).toList(),
-        Optional.of(loss).filter(some -> !some.equals(LostChanges.NONE)),
+        Optional.of(loss).filter(changes -> !changes.equals(LostChanges.NONE)),
         List.copyOf(schedules.values()),
-        Optional.of(tokens).filter(some -> !some.equals(TokenRegistry.EMPTY)),
+        Optional.of(tokens).filter(registry -> !registry.equals(TokenRegistry.EMPTY)),
         nodes.signed(),
         nodes.active(),
-        Optional.of(runs).filter(some -> !some.equals(OpenRunRegistry.EMPTY)));
+        Optional.of(runs).filter(registry -> !registry.equals(OpenRunRegistry.EMPTY)));
   }
 
   static CatalogState of(Snapshot snapshot, long revision) throws MalformedFrameException {
@@ -412,7 +412,7 @@ record CatalogState(
       volumes.put(volumeEntry.record().volume(), volumeEntry);
     }
     SortedMap<String, ScheduleRecord> schedules = new TreeMap<>();
-    for (ScheduleRecord one : snapshot.schedules()) schedules.put(one.name(), one);
+    for (ScheduleRecord schedule : snapshot.schedules()) schedules.put(schedule.name(), schedule);
     SortedMap<String, List<SignedContent>> paths = new TreeMap<>();
     for (SignedContent permission : snapshot.paths()) add(paths, permission);
     SortedMap<String, GrantEntry> grants = new TreeMap<>();

@@ -38,7 +38,8 @@ final class GrantRules {
     long others =
         state.grants().values().stream()
             .map(CatalogState.GrantEntry::grant)
-            .filter(one -> one.expiry().isAfter(now) && !one.run().equals(grant.run()))
+            .filter(
+                existing -> existing.expiry().isAfter(now) && !existing.run().equals(grant.run()))
             .count();
     return others >= MAX
         ? CatalogRules.refused(
@@ -59,7 +60,7 @@ final class GrantRules {
     }
     List<SignedContent> known = state.paths().getOrDefault(wanted.volume(), List.of());
     boolean isKnown =
-        known.stream().anyMatch(one -> one.content().equals(permit.permission().content()));
+        known.stream().anyMatch(content -> content.content().equals(permit.permission().content()));
     if (isKnown) return CatalogRules.unchanged(state, new Reply.Done());
     return known.size() >= PATHS_MAX
         ? CatalogRules.refused(

@@ -70,8 +70,9 @@ record OpenRunRegistry(List<OpenRun> open, SortedMap<String, Instant> began) {
     Optional<OpenRun> known = state.runs().find(given.originalRunId());
     OpenRun run =
         known
-            .map(one ->
-                one.withState(one.plan().or(given::plan), one.cancelled() || given.cancelled()))
+            .map(openRun ->
+                openRun.withState(
+                    openRun.plan().or(given::plan), openRun.cancelled() || given.cancelled()))
             .orElse(given);
     if (known.equals(Optional.of(run))) return CatalogRules.unchanged(state, new Reply.Done());
     int bytes = Cbor.write(run).length;

@@ -25,7 +25,7 @@ final class ScheduleRules {
     long version = stored.map(ScheduleRecord::version).orElse(0L);
     boolean again =
         version > wanted.version()
-            && stored.filter(one -> one.equals(wanted.withVersion(version))).isPresent();
+            && stored.filter(schedule -> schedule.equals(wanted.withVersion(version))).isPresent();
     if (again) return CatalogRules.unchanged(state, new Reply.Written(version));
     if (version != wanted.version())
       return CatalogRules.versionConflict(

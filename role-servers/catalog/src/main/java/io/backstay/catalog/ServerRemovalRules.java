@@ -25,8 +25,8 @@ final class ServerRemovalRules {
     CatalogState.ServerEntry server =
         remove.name() == null ? null : state.servers().get(remove.name());
     if (server == null) return CatalogRules.unchanged(state, new Reply.Done());
-    Optional<ErrorInfo> refusal = checkRemovable(state, remove.name(), server.record().role());
-    if (refusal.isPresent()) return CatalogRules.refused(state, refusal.get());
+    Optional<ErrorInfo> error = checkRemovable(state, remove.name(), server.record().role());
+    if (error.isPresent()) return CatalogRules.refused(state, error.get());
     List<CatalogChange> changes =
         new ArrayList<>(List.of(new CatalogChange.ServerRemoved(remove.name())));
     // A compromised gateway may have seen any pass (rule W15).
@@ -41,10 +41,10 @@ final class ServerRemovalRules {
     CatalogState next = state;
     for (CatalogState.ServerEntry server : state.servers().values()) {
       if (!server.record().host().equals(host)) continue;
-      Decision one = remove(next, new Command.RemoveServer(server.record().name()), now);
-      if (one.changes().isEmpty()) return CatalogRules.unchanged(state, one.reply());
-      changes.addAll(one.changes());
-      next = one.next();
+      Decision decision = remove(next, new Command.RemoveServer(server.record().name()), now);
+      if (decision.changes().isEmpty()) return CatalogRules.unchanged(state, decision.reply());
+      changes.addAll(decision.changes());
+      next = decision.next();
     }
     return new Decision(List.copyOf(changes), next, new Reply.Done());
   }
@@ -73,7 +73,7 @@ final class ServerRemovalRules {
               .formatted(server));
     Optional<ScheduleRecord> schedule =
         state.schedules().values().stream()
-            .filter(one -> one.with().containsValue(server))
+            .filter(record -> record.with().containsValue(server))
             .findFirst();
     if (schedule.isPresent())
       return checkUnneeded(
@@ -81,7 +81,8 @@ final class ServerRemovalRules {
           "schedule %s names it".formatted(schedule.get().name()),
           "backstay schedule remove " + schedule.get().name());
     boolean isOnly =
-        state.servers().values().stream().filter(one -> one.record().role() == role).count() == 1;
+        state.servers().values().stream().filter(entry -> entry.record().role() == role).count()
+            == 1;
     return isOnly && role != Role.GATEWAY
         ? checkUnneeded(
             server,

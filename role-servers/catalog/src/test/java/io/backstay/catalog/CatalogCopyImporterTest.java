@@ -1,13 +1,13 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.NOON;
-import static io.backstay.catalog.Catalogs.UNSIGNED;
-import static io.backstay.catalog.Catalogs.after;
-import static io.backstay.catalog.Catalogs.reserve;
-import static io.backstay.catalog.Catalogs.reserved;
-import static io.backstay.catalog.Catalogs.schedule;
-import static io.backstay.catalog.Catalogs.server;
-import static io.backstay.catalog.Catalogs.withVolume;
+import static io.backstay.catalog.CatalogFixtures.NOON;
+import static io.backstay.catalog.CatalogFixtures.UNSIGNED;
+import static io.backstay.catalog.CatalogFixtures.reservationOf;
+import static io.backstay.catalog.CatalogFixtures.reserve;
+import static io.backstay.catalog.CatalogFixtures.schedule;
+import static io.backstay.catalog.CatalogFixtures.server;
+import static io.backstay.catalog.CatalogFixtures.stateAfter;
+import static io.backstay.catalog.CatalogFixtures.stateWithVolume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,7 +15,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.seam.Directory;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
@@ -34,7 +34,7 @@ class CatalogCopyImporterTest {
             "g",
             Long.MAX_VALUE,
             () ->
-                CatalogCopyImporter.initialState(directory, UNSIGNED, new ManualTime(NOON, 1))
+                CatalogCopyImporter.initialState(directory, UNSIGNED, new ManualEnv(NOON, 1))
                     .orElseThrow())
         .state();
   }
@@ -42,16 +42,16 @@ class CatalogCopyImporterTest {
   @Test
   void aRecoveredCatalogMatchesTheCopyAndReusesNoNumbers() throws Exception {
     CatalogState before =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             new Command.WriteServer(server("a0", 1), 0),
             new Command.WriteSchedule(schedule("nightly", 0, false)));
     copyOf(before).store(directory);
     // These changes are missing in the copy.
     CatalogState lost = before;
     for (int i = 0; i < 100; i++) {
-      lost = after(lost, reserve("vol0", OperationKind.FULL_BACKUP, "run" + i));
-      lost = after(lost, new Command.ReleaseReservation("vol0", lost.lastEpoch("vol0")));
+      lost = stateAfter(lost, reserve("vol0", OperationKind.FULL_BACKUP, "run" + i));
+      lost = stateAfter(lost, new Command.ReleaseReservation("vol0", lost.lastEpoch("vol0")));
     }
 
     CatalogState begun = begun();
@@ -63,7 +63,7 @@ class CatalogCopyImporterTest {
             before.volumes().get("vol0").record().withHistory(begun.history()).withVersion(1));
     assertThat(record.version()).isGreaterThan(1L << 31);
     assertThat(begun.revision()).isGreaterThan(lost.revision());
-    CatalogState next = after(begun, reserve("vol0", OperationKind.FULL_BACKUP, "new"));
+    CatalogState next = stateAfter(begun, reserve("vol0", OperationKind.FULL_BACKUP, "new"));
     assertThat(next.lastEpoch("vol0")).isGreaterThan(lost.lastEpoch("vol0"));
     // From now on, the catalog uses its own files.
     assertThat(begun()).isEqualTo(begun);
@@ -72,11 +72,11 @@ class CatalogCopyImporterTest {
   /** The original catalog may still be running, for example if this is a rehearsal (rule J1). */
   @Test
   void aRecoveredCatalogStartsAHistoryThatForksAtTheCopy() throws Exception {
-    CatalogState before = withVolume("vol0");
+    CatalogState before = stateWithVolume("vol0");
     copyOf(before).store(directory);
     CatalogState begun = begun();
     assertThat(begun.mark().includes(before.mark())).isTrue();
-    CatalogState original = after(before, reserve("vol0", OperationKind.FULL_BACKUP, "run"));
+    CatalogState original = stateAfter(before, reserve("vol0", OperationKind.FULL_BACKUP, "run"));
     assertThat(begun.mark().includes(original.mark())).isFalse();
     assertThat(original.mark().includes(begun.mark())).isFalse();
   }
@@ -84,17 +84,18 @@ class CatalogCopyImporterTest {
   /** It is possible that no backup of the volume has run since the recovery. */
   @Test
   void aVolumeCanBeClearedImmediately() throws Exception {
-    copyOf(withVolume("vol0")).store(directory);
+    copyOf(stateWithVolume("vol0")).store(directory);
     Command.ReserveVolume clear = reserve("vol0", OperationKind.CLEAR_VOLUME, "run");
-    assertThat(reserved(Catalogs.decide(begun(), clear).reply()).volume()).isEqualTo("vol0");
+    assertThat(reservationOf(CatalogFixtures.decide(begun(), clear).reply()).volume())
+        .isEqualTo("vol0");
   }
 
   /** Rule C4. */
   @Test
   void aCopyWhoseRecordsWereAlteredStartsNoCatalog() throws Exception {
-    Reply.CatalogRecords honest = copyOf(withVolume("vol0")).records();
+    Reply.CatalogRecords honest = copyOf(stateWithVolume("vol0")).records();
     Reply.CatalogRecords forged =
-        honest.withVolumes(withVolume("vol1").records().volumeRecords(), List.of());
+        honest.withVolumes(stateWithVolume("vol1").records().volumeRecords(), List.of());
     new CatalogCopy(NOON, forged).store(directory);
 
     assertThatThrownBy(this::begun).hasMessageContaining("does not match its signature");

@@ -43,7 +43,7 @@ class CatalogLogFormatTest {
 
   @Test
   void aSnapshotMatchesTheDocumentedLayout() {
-    CatalogState.Snapshot empty = Catalogs.EMPTY.snapshot();
+    CatalogState.Snapshot empty = CatalogFixtures.EMPTY.snapshot();
     assertThat(
             HexFormat.of()
                 .formatHex(CatalogLogFormat.encodeSnapshot(1, new Entry(0, Cbor.write(empty)))))

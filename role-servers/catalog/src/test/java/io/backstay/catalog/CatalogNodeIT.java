@@ -40,55 +40,57 @@ class CatalogNodeIT {
   @TempDir private Path root;
 
   private static Command write(int number) {
-    return new Command.WriteServer(Catalogs.server("a" + number, number), 0);
+    return new Command.WriteServer(CatalogFixtures.server("a" + number, number), 0);
   }
 
   @Test
   void oneNodeBecomesThreeThatOutliveTheirLeaderAndThenOneAgain() throws Exception {
-    try (Nodes nodes = new Nodes(root)) {
-      nodes.done(write(1));
-      CatalogVersion single = nodes.records().version();
-      nodes.list(3, THREE);
+    try (CatalogCluster catalogCluster = new CatalogCluster(root)) {
+      catalogCluster.assertSucceeds(write(1));
+      CatalogVersion single = catalogCluster.records().version();
+      catalogCluster.setMembers(3, THREE);
 
-      String leader = nodes.leader();
-      nodes.stop(leader);
-      nodes.done(write(2));
-      nodes.start(leader);
-      nodes.awaitSameState(THREE);
+      String leader = catalogCluster.leader();
+      catalogCluster.stop(leader);
+      catalogCluster.assertSucceeds(write(2));
+      catalogCluster.start(leader);
+      catalogCluster.awaitSameState(THREE);
 
-      nodes.list(1, "c0");
-      nodes.done(write(3));
-      nodes.stop("c0");
-      nodes.start("c0");
-      assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
-      assertThat(nodes.records().version().history()).isEqualTo(single.history());
-      assertThat(nodes.directory("c0").resolve("raft")).doesNotExist();
+      catalogCluster.setMembers(1, "c0");
+      catalogCluster.assertSucceeds(write(3));
+      catalogCluster.stop("c0");
+      catalogCluster.start("c0");
+      assertThat(catalogCluster.records().servers())
+          .map(ServerRecord::name)
+          .contains("a1", "a2", "a3");
+      assertThat(catalogCluster.records().version().history()).isEqualTo(single.history());
+      assertThat(catalogCluster.directory("c0").resolve("raft")).doesNotExist();
     }
   }
 
   @Test
-  void aLeaderThatIsCutOffAnswersNeitherReadsNorRefusalsNorChanges() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      String leader = nodes.leader();
-      nodes.records();
-      nodes.isolate(leader);
+  void anIsolatedLeaderAnswersNeitherReadsNorInvalidCommandsNorChanges() throws Exception {
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      String leader = catalogCluster.leader();
+      catalogCluster.records();
+      catalogCluster.isolate(leader);
 
       Command mayDestroy =
           new Command.CheckDestroyAllowed("vol0", OperationKind.DELETE_POINT, "run", 0, null);
       for (Command command : List.of(mayDestroy, new Command.ReadCatalog(), write(1)))
-        assertThat(nodes.askAt(leader, command)).isInstanceOf(Reply.NotLeader.class);
+        assertThat(catalogCluster.callNode(leader, command)).isInstanceOf(Reply.NotLeader.class);
 
-      nodes.done(write(2));
-      nodes.reconnect();
-      nodes.awaitSameState(THREE);
-      assertThat(nodes.records().servers())
+      catalogCluster.assertSucceeds(write(2));
+      catalogCluster.reconnect();
+      catalogCluster.awaitSameState(THREE);
+      assertThat(catalogCluster.records().servers())
           .map(ServerRecord::name)
           .contains("a2")
           .doesNotContain("a1");
     }
   }
 
-  private enum Harm {
+  private enum FileFault {
     ALL_FILES_LOST,
     VOTE_LOST,
     LOG_LOST,
@@ -132,28 +134,34 @@ class CatalogNodeIT {
 
   @Test
   void aNodeWithLostOrDamagedFilesNeverVotesAsItsFormerSelf() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      for (Harm harm : Harm.values()) {
-        nodes.done(write(1 + harm.ordinal()));
-        nodes.awaitSameState(THREE);
-        String victim = nodes.besides(nodes.leader()).getFirst();
-        String former = nodes.info(victim).id().orElseThrow();
-        nodes.stop(victim);
-        harm.inflict(nodes.directory(victim));
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      for (FileFault fileFault : FileFault.values()) {
+        catalogCluster.assertSucceeds(write(1 + fileFault.ordinal()));
+        catalogCluster.awaitSameState(THREE);
+        String victim = catalogCluster.nodesExcept(catalogCluster.leader()).getFirst();
+        String former = catalogCluster.info(victim).id().orElseThrow();
+        catalogCluster.stop(victim);
+        fileFault.inflict(catalogCluster.directory(victim));
         RaftFiles.Inspection seen =
-            RaftFiles.inspect(FileDirectory.openOrCreate(nodes.directory(victim)));
+            RaftFiles.inspect(FileDirectory.openOrCreate(catalogCluster.directory(victim)));
         assertThat(seen.damage().isPresent())
-            .as("%s: %s", harm, seen)
-            .isEqualTo(harm != Harm.ALL_FILES_LOST);
+            .as("%s: %s", fileFault, seen)
+            .isEqualTo(fileFault != FileFault.ALL_FILES_LOST);
 
-        nodes.start(victim);
-        assertThat(nodes.info(victim).id()).as("%s", harm).isNotEqualTo(Optional.of(former));
-        nodes.await(
+        catalogCluster.start(victim);
+        assertThat(catalogCluster.info(victim).id())
+            .as("%s", fileFault)
+            .isNotEqualTo(Optional.of(former));
+        catalogCluster.await(
             "a new id",
             () ->
-                nodes.info(victim).id().filter(nodes.info(victim).voters()::contains).isPresent()
-                    && !nodes.info(victim).voters().contains(former));
-        nodes.awaitSameState(THREE);
+                catalogCluster
+                        .info(victim)
+                        .id()
+                        .filter(catalogCluster.info(victim).voters()::contains)
+                        .isPresent()
+                    && !catalogCluster.info(victim).voters().contains(former));
+        catalogCluster.awaitSameState(THREE);
       }
     }
   }
@@ -161,50 +169,52 @@ class CatalogNodeIT {
   @Test
   @Tag("campaign")
   void aDamagedNodeKeepsItsFilesAndMakesNoMajorityWhileThereIsNoLeader() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      nodes.done(write(1));
-      nodes.close();
-      Harm.VOTE_LOST.inflict(nodes.directory("c1"));
-      nodes.start("c1");
-      nodes.start("c2");
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      catalogCluster.assertSucceeds(write(1));
+      catalogCluster.close();
+      FileFault.VOTE_LOST.inflict(catalogCluster.directory("c1"));
+      catalogCluster.start("c1");
+      catalogCluster.start("c2");
 
-      nodes.await("a candidate", () -> nodes.info("c2").state() == NodeInfo.State.CANDIDATE);
-      assertThat(nodes.askAt("c2", write(2))).isInstanceOf(Reply.NotLeader.class);
-      assertThat(nodes.info("c1").state()).isEqualTo(NodeInfo.State.DAMAGED);
-      assertThat(nodes.directory("c1").resolve("raft/node")).exists();
+      catalogCluster.await(
+          "a candidate", () -> catalogCluster.info("c2").state() == NodeInfo.State.CANDIDATE);
+      assertThat(catalogCluster.callNode("c2", write(2))).isInstanceOf(Reply.NotLeader.class);
+      assertThat(catalogCluster.info("c1").state()).isEqualTo(NodeInfo.State.DAMAGED);
+      assertThat(catalogCluster.directory("c1").resolve("raft/node")).exists();
 
-      nodes.start("c0");
-      nodes.awaitSameState(THREE);
+      catalogCluster.start("c0");
+      catalogCluster.awaitSameState(THREE);
     }
   }
 
   @Test
   @Tag("campaign")
   void aNodeThatWasResetToASnapshotCatchesUpEvenAfterTheLogWasPurged() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      String victim = nodes.besides(nodes.leader()).getFirst();
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      String victim = catalogCluster.nodesExcept(catalogCluster.leader()).getFirst();
       Path saved = root.resolve("saved");
       for (int changes : new int[] {5, 3000}) {
-        nodes.stop(victim);
+        catalogCluster.stop(victim);
         assertThat(
-                new ProcessBuilder("cp", "-a", nodes.directory(victim).toString(), saved.toString())
+                new ProcessBuilder(
+                        "cp", "-a", catalogCluster.directory(victim).toString(), saved.toString())
                     .start()
                     .waitFor())
             .isZero();
-        nodes.start(victim);
+        catalogCluster.start(victim);
         for (int i = 0; i < changes; i++)
-          nodes.done(
+          catalogCluster.assertSucceeds(
               i % 2 == 0 ? new Command.RecordRun(run(i)) : new Command.RemoveRun("run" + (i - 1)));
-        nodes.awaitSameState(THREE);
+        catalogCluster.awaitSameState(THREE);
 
-        nodes.stop(victim);
+        catalogCluster.stop(victim);
         FileDirectory.openOrCreate(root).delete(victim);
-        Files.move(saved, nodes.directory(victim));
-        nodes.start(victim);
-        nodes.awaitSameState(THREE);
+        Files.move(saved, catalogCluster.directory(victim));
+        catalogCluster.start(victim);
+        catalogCluster.awaitSameState(THREE);
       }
       // Together, the entries took 12 MiB.
-      try (Stream<Path> files = Files.walk(nodes.directory(nodes.leader()))) {
+      try (Stream<Path> files = Files.walk(catalogCluster.directory(catalogCluster.leader()))) {
         assertThat(files.mapToLong(file -> file.toFile().length()).sum()).isLessThan(8 << 20);
       }
     }
@@ -216,7 +226,7 @@ class CatalogNodeIT {
         "run" + number,
         "Restore",
         Bytes.of(new byte[8192]),
-        Catalogs.NOON,
+        CatalogFixtures.NOON,
         Optional.empty(),
         Optional.empty(),
         false);
@@ -225,43 +235,48 @@ class CatalogNodeIT {
   @Test
   @Tag("campaign")
   void aStandbyThatWasPromotedCanBeElected() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      nodes.list(3, "c0", "c1", "c2", "c3");
-      assertThat(nodes.info(nodes.leader()).standbys()).map(NodeInfo::nameOf).containsExactly("c3");
-      nodes.stop("c2");
-      nodes.list(3, "c0", "c1", "c3");
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      catalogCluster.setMembers(3, "c0", "c1", "c2", "c3");
+      assertThat(catalogCluster.info(catalogCluster.leader()).standbys())
+          .map(NodeInfo::nameOf)
+          .containsExactly("c3");
+      catalogCluster.stop("c2");
+      catalogCluster.setMembers(3, "c0", "c1", "c3");
 
       // Only c3 can now reach a majority.
-      nodes.cut("c0", "c1");
-      nodes.cut("c0", "c3");
-      nodes.cut("c1", "c0");
-      nodes.cut("c1", "c3");
-      nodes.await("c3 as the leader", () -> nodes.askAt("c3", write(1)) instanceof Reply.Written);
+      catalogCluster.cutLink("c0", "c1");
+      catalogCluster.cutLink("c0", "c3");
+      catalogCluster.cutLink("c1", "c0");
+      catalogCluster.cutLink("c1", "c3");
+      catalogCluster.await(
+          "c3 as the leader",
+          () -> catalogCluster.callNode("c3", write(1)) instanceof Reply.Written);
     }
   }
 
   @Test
   @Tag("campaign")
   void aLeaderWhoseClockIsWrongHandsOver() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      String leader = nodes.leader();
-      nodes.setClock(leader, Duration.ofMinutes(6));
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      String leader = catalogCluster.leader();
+      catalogCluster.setClock(leader, Duration.ofMinutes(6));
 
-      nodes.await(
+      catalogCluster.await(
           "another leader",
           () ->
-              nodes.besides(leader).stream()
-                  .anyMatch(other -> nodes.askAt(other, write(1)) instanceof Reply.Written));
-      nodes.awaitSameState(THREE);
+              catalogCluster.nodesExcept(leader).stream()
+                  .anyMatch(
+                      other -> catalogCluster.callNode(other, write(1)) instanceof Reply.Written));
+      catalogCluster.awaitSameState(THREE);
     }
   }
 
   @Test
   @Tag("campaign")
-  void underRandomFaultsNoAcknowledgedChangeIsLostAndNoEpochIsGivenTwice() throws Exception {
+  void underRandomFaultsNoAcknowledgedChangeIsLostAndNoEpochIsIssuedTwice() throws Exception {
     long seed = Env.system().random().nextLong();
     Random random = new Random(seed);
-    try (Nodes nodes = Nodes.three(root)) {
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
       Queue<Reservation> given = new ConcurrentLinkedQueue<>();
       AtomicBoolean isOver = new AtomicBoolean();
       List<FutureTask<Void>> clients = new ArrayList<>();
@@ -270,31 +285,35 @@ class CatalogNodeIT {
             new FutureTask<>(() -> {
               for (int i = 0; !isOver.get(); i++) {
                 Reservation held =
-                    Catalogs.reserved(
-                        nodes.ask(
-                            Catalogs.reserve(volume, OperationKind.ADD_VOLUME, volume + "-" + i)));
+                    CatalogFixtures.reservationOf(
+                        catalogCluster.callLeader(
+                            CatalogFixtures.reserve(
+                                volume, OperationKind.ADD_VOLUME, volume + "-" + i)));
                 given.add(held);
-                nodes.done(new Command.ReleaseReservation(volume, held.epoch()));
+                catalogCluster.assertSucceeds(new Command.ReleaseReservation(volume, held.epoch()));
               }
               return null;
             }));
         Env.system().fork("client", clients.getLast());
       }
       for (int fault = 0; fault < 20; fault++) {
-        String victim = random.nextBoolean() ? nodes.leader() : THREE[random.nextInt(3)];
+        String victim = random.nextBoolean() ? catalogCluster.leader() : THREE[random.nextInt(3)];
         int kind = random.nextInt(3);
-        if (kind == 0) nodes.stop(victim);
-        else if (kind == 1) nodes.isolate(victim);
-        else nodes.besides(victim).forEach(other -> nodes.cut(victim, other));
+        if (kind == 0) catalogCluster.stop(victim);
+        else if (kind == 1) catalogCluster.isolate(victim);
+        else
+          catalogCluster
+              .nodesExcept(victim)
+              .forEach(other -> catalogCluster.cutLink(victim, other));
         int before = given.size();
-        nodes.await("progress with seed " + seed, () -> given.size() > before + 30);
-        if (kind == 0) nodes.start(victim);
-        nodes.reconnect();
+        catalogCluster.await("progress with seed " + seed, () -> given.size() > before + 30);
+        if (kind == 0) catalogCluster.start(victim);
+        catalogCluster.reconnect();
       }
       isOver.set(true);
       for (FutureTask<Void> client : clients) client.get();
 
-      nodes.awaitSameState(THREE);
+      catalogCluster.awaitSameState(THREE);
       // A lost change would repeat an epoch, and a change applied twice would skip one.
       given.stream()
           .collect(Collectors.groupingBy(Reservation::volume))
@@ -309,16 +328,16 @@ class CatalogNodeIT {
   @Test
   @Tag("campaign")
   void aLeaderThatAcceptsNoConnectionsStepsDown() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      String leader = nodes.leader();
-      List<String> others = nodes.besides(leader);
-      others.forEach(other -> nodes.cut(other, leader));
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      String leader = catalogCluster.leader();
+      List<String> others = catalogCluster.nodesExcept(leader);
+      others.forEach(other -> catalogCluster.cutLink(other, leader));
 
-      nodes.await(
+      catalogCluster.await(
           "another leader",
           () ->
               others.stream()
-                  .anyMatch(other -> nodes.info(other).state() == NodeInfo.State.LEADER));
+                  .anyMatch(other -> catalogCluster.info(other).state() == NodeInfo.State.LEADER));
     }
   }
 
@@ -326,16 +345,18 @@ class CatalogNodeIT {
   @Test
   @Tag("campaign")
   void allNodesRestartTogetherAsThemselves() throws Exception {
-    try (Nodes nodes = Nodes.three(root)) {
-      List<String> voters = nodes.info("c0").voters();
+    try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
+      List<String> voters = catalogCluster.info("c0").voters();
       for (int round = 1; round <= 3; round++) {
-        nodes.done(write(round));
-        for (String name : THREE) nodes.stop(name);
-        for (String name : THREE) nodes.start(name);
-        nodes.awaitSameState(THREE);
+        catalogCluster.assertSucceeds(write(round));
+        for (String name : THREE) catalogCluster.stop(name);
+        for (String name : THREE) catalogCluster.start(name);
+        catalogCluster.awaitSameState(THREE);
       }
-      assertThat(nodes.info("c0").voters()).isEqualTo(voters);
-      assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
+      assertThat(catalogCluster.info("c0").voters()).isEqualTo(voters);
+      assertThat(catalogCluster.records().servers())
+          .map(ServerRecord::name)
+          .contains("a1", "a2", "a3");
     }
   }
 }

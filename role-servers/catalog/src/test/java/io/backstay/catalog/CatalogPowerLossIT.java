@@ -1,12 +1,12 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Reservation;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("campaign")
 class CatalogPowerLossIT {
-  private static final boolean LONG = Sample.isSoak();
+  private static final boolean LONG = CaseSampler.isSoak();
 
   /** Small, so that there are many compactions. */
   private static final long LOG_BYTES_MAX = 1500;
@@ -42,8 +42,8 @@ class CatalogPowerLossIT {
   void acknowledgedChangesSurviveACrashBeforeAnyDiskOperation() throws IOException {
     for (Crash crash : Crash.values()) {
       for (long seed = 1; seed <= (LONG ? 100 : 10); seed++) {
-        long operations = new Life(seed, crash).live(60, Long.MAX_VALUE);
-        for (long at = 1; at <= operations; at++) new Life(seed, crash).live(60, at);
+        long operations = new Trial(seed, crash).live(60, Long.MAX_VALUE);
+        for (long at = 1; at <= operations; at++) new Trial(seed, crash).live(60, at);
       }
     }
   }
@@ -52,8 +52,8 @@ class CatalogPowerLossIT {
   void repeatedCrashesNeverLoseAnAcknowledgedChange() throws IOException {
     for (long seed = 1; seed <= (LONG ? 200 : 10); seed++) {
       RandomGenerator crashes = new Random(seed);
-      Life life = new Life(seed, Crash.POWER_LOSS);
-      for (int i = 0; i < 60; i++) life.live(50, 1 + crashes.nextInt(150));
+      Trial trial = new Trial(seed, Crash.POWER_LOSS);
+      for (int i = 0; i < 60; i++) trial.live(50, 1 + crashes.nextInt(150));
     }
   }
 
@@ -61,14 +61,14 @@ class CatalogPowerLossIT {
   void intermittentDiskFailuresNeverLoseAnAcknowledgedChange() throws IOException {
     for (long seed = 1; seed <= (LONG ? 200 : 10); seed++) {
       RandomGenerator crashes = new Random(seed);
-      Life life = new Life(seed, Crash.POWER_LOSS);
-      life.syncFails = () -> crashes.nextInt(12) == 0;
-      for (int i = 0; i < 60; i++) life.live(50, 1 + crashes.nextInt(150));
+      Trial trial = new Trial(seed, Crash.POWER_LOSS);
+      trial.syncFails = () -> crashes.nextInt(12) == 0;
+      for (int i = 0; i < 60; i++) trial.live(50, 1 + crashes.nextInt(150));
     }
   }
 
   /** One disk, and the replies that its users got. */
-  private static final class Life {
+  private static final class Trial {
     private final long seed;
     private final Crash crash;
     private final Random random;
@@ -78,15 +78,15 @@ class CatalogPowerLossIT {
     /**
      * The states that the next start may find: that of the last reply, and those of later commands.
      */
-    private final List<CatalogState> possible = new ArrayList<>(List.of(Catalogs.EMPTY));
+    private final List<CatalogState> possible = new ArrayList<>(List.of(CatalogFixtures.EMPTY));
 
     /** The run that got each epoch of a volume. */
-    private final Map<String, String> notified = new HashMap<>();
+    private final Map<String, String> epochHolders = new HashMap<>();
 
     /** Whether the next sync fails. */
     private BooleanSupplier syncFails = () -> false;
 
-    Life(long seed, Crash crash) {
+    Trial(long seed, Crash crash) {
       this.seed = seed;
       this.crash = crash;
       this.random = new Random(seed);
@@ -107,33 +107,33 @@ class CatalogPowerLossIT {
       });
       try {
         FileCatalogStore store = open();
-        for (int i = 0; i < count; i++) tell(store);
+        for (int i = 0; i < count; i++) executeNext(store);
       } catch (ProcessDiedError | IOException expected) {
         // The intended crash, or a start that could not write.
       }
-      disk.processDeath();
+      disk.killProcess();
       disk.beforeEachOperation(operation -> {});
-      disk.healFaults();
+      disk.clearFaults();
       open();
-      disk.processDeath();
+      disk.killProcess();
       return operations.get();
     }
 
     private void crash() {
       switch (crash) {
         case POWER_LOSS -> disk.powerLoss(random);
-        case PROCESS_DEATH -> disk.processDeath();
+        case PROCESS_DEATH -> disk.killProcess();
       }
     }
 
     private FileCatalogStore open() throws IOException {
-      FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
+      FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
       assertThat(store.state()).as("seed %d", seed).isIn(possible);
       settle(store.state());
       return store;
     }
 
-    private void tell(FileCatalogStore store) {
+    private void executeNext(FileCatalogStore store) {
       Command.ForCatalog command = commands.next(store.state());
       possible.add(decide(store.state(), command).next());
       try {
@@ -147,7 +147,7 @@ class CatalogPowerLossIT {
     private void remember(Reply reply) {
       if (!(reply instanceof Reply.Reserved(Reservation given))) return;
       String run = given.originalRunId() + given.operation();
-      String before = notified.put(given.volume() + "/" + given.epoch(), run);
+      String before = epochHolders.put(given.volume() + "/" + given.epoch(), run);
       assertThat(before).as("seed %d: %s was issued twice", seed, given).isIn(null, run);
     }
 

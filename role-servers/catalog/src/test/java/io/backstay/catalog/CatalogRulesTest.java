@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -30,23 +30,23 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CatalogRulesTest {
-  private static final CatalogState EMPTY = Catalogs.EMPTY;
+  private static final CatalogState EMPTY = CatalogFixtures.EMPTY;
 
   /** The catalog was replaced by a copy from before the volume was added (rule P20). */
   @Test
   void aVolumeKnownOnlyToServersIsAdoptedAndKeepsItsIdentity() {
     VolumeRecord known = record("late", 1).asNewVolume(7).withVersion(9);
     Command.AdoptVolume adopt = new Command.AdoptVolume(known, 12);
-    CatalogState adopted = after(EMPTY, adopt);
+    CatalogState adopted = stateAfter(EMPTY, adopt);
     VolumeRecord record = adopted.volumes().get("late").record();
     assertThat(record).isEqualTo(known.withVersion(13).withHistory(adopted.history()));
     assertThat(known.canUpdateTo(record)).isTrue();
     assertThat(known.isSucceededBy(record)).isFalse();
     assertThat(adopted.reservations()).isEmpty();
     // The epoch of the next run is high enough for the servers.
-    assertThat(reserved(decide(adopted, reserve("late", FULL_BACKUP, "r")).reply()).epoch())
+    assertThat(reservationOf(decide(adopted, reserve("late", FULL_BACKUP, "r")).reply()).epoch())
         .isEqualTo(14);
-    after(
+    stateAfter(
         adopted,
         reserve("late", SET_VOLUME, "r"),
         new Command.WriteVolumeRecord(14, record.withSize(4096)));
@@ -55,8 +55,8 @@ class CatalogRulesTest {
   @Test
   void aVolumeThatIsInTheCatalogOrBeingAddedIsNotAdopted() {
     for (CatalogState state :
-        List.of(withVolume("vol0"), after(EMPTY, reserve("vol0", ADD_VOLUME, "r"))))
-      assertThat(refusal(decide(state, new Command.AdoptVolume(record("vol0", 5), 5)).reply()))
+        List.of(stateWithVolume("vol0"), stateAfter(EMPTY, reserve("vol0", ADD_VOLUME, "r"))))
+      assertThat(errorCode(decide(state, new Command.AdoptVolume(record("vol0", 5), 5)).reply()))
           .isEqualTo(ErrorCode.ALREADY_EXISTS);
   }
 
@@ -67,7 +67,7 @@ class CatalogRulesTest {
         List.of(
             new Command.AdoptVolume(record("late", 1), Long.MAX_VALUE),
             new Command.AdoptVolume(record("late", Long.MAX_VALUE - 1), 1)))
-      assertThat(refusal(decide(EMPTY, adopt).reply())).isEqualTo(ErrorCode.BAD_INPUT);
+      assertThat(errorCode(decide(EMPTY, adopt).reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   // ---- reservations
@@ -77,10 +77,12 @@ class CatalogRulesTest {
   void aHeldVolumeIsReservedOnlyIfTheTableAllowsBothOperationsAtOnce() {
     for (OperationKind holder : reserving()) {
       for (OperationKind wanted : reserving()) {
-        CatalogState held = after(withVolume("vol0"), reserve("vol0", holder, "r1"));
+        CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", holder, "r1"));
         Decision decision = decide(held, reserve("vol0", wanted, "r2"));
         if (ConcurrencyRules.canRunConcurrently(holder, wanted)) {
-          assertThat(reserved(decision.reply()).epoch()).as(holder + " " + wanted).isEqualTo(3);
+          assertThat(reservationOf(decision.reply()).epoch())
+              .as(holder + " " + wanted)
+              .isEqualTo(3);
         } else {
           assertThat(decision.reply())
               .as(holder + " " + wanted)
@@ -102,20 +104,22 @@ class CatalogRulesTest {
    */
   @Test
   void noTwoReservingOperationsMayRunConcurrently() {
-    for (OperationKind one : reserving()) {
+    for (OperationKind kind : reserving()) {
       for (OperationKind other : reserving()) {
-        assertThat(ConcurrencyRules.canRunConcurrently(one, other)).as(one + " " + other).isFalse();
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, other))
+            .as(kind + " " + other)
+            .isFalse();
       }
     }
   }
 
   @Test
   void theExclusionTableIsSymmetric() {
-    for (OperationKind one : OperationKind.values()) {
+    for (OperationKind kind : OperationKind.values()) {
       for (OperationKind other : OperationKind.values()) {
-        assertThat(ConcurrencyRules.canRunConcurrently(one, other))
-            .as(one + " " + other)
-            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, one));
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, other))
+            .as(kind + " " + other)
+            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, kind));
       }
     }
   }
@@ -124,17 +128,17 @@ class CatalogRulesTest {
   @Test
   void anOperationThatOnlyTakesAHoldGetsNoReservation() {
     for (OperationKind kind : List.of(RESTORE, VERIFY)) {
-      Decision decision = decide(withVolume("vol0"), reserve("vol0", kind, "r"));
-      assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
+      Decision decision = decide(stateWithVolume("vol0"), reserve("vol0", kind, "r"));
+      assertThat(errorCode(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
     }
   }
 
   @Test
   void theSameRunGetsItsExistingReservation() {
     Command.ReserveVolume wanted = reserve("vol0", FULL_BACKUP, "r1");
-    Decision first = decide(withVolume("vol0"), wanted);
+    Decision first = decide(stateWithVolume("vol0"), wanted);
     Decision again =
-        CatalogRules.decide(first.next(), wanted, NOON.plusSeconds(9), Catalogs.UNSIGNED);
+        CatalogRules.decide(first.next(), wanted, NOON.plusSeconds(9), CatalogFixtures.UNSIGNED);
     assertThat(again.reply()).isEqualTo(first.reply());
     assertThat(again.changes()).isEmpty();
   }
@@ -145,7 +149,7 @@ class CatalogRulesTest {
    */
   @Test
   void anotherRunWorkflowOrOperationIsNotTheSameRun() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     String workflow = "full-backup/vol0";
     for (Command.ReserveVolume other :
         List.of(
@@ -155,16 +159,16 @@ class CatalogRulesTest {
                 "vol0", FULL_BACKUP, "by-hand", "r1", "hash", Optional.empty()),
             new Command.ReserveVolume(
                 "vol0", HASH_BACKUP, workflow, "r1", "hash", Optional.empty()))) {
-      assertThat(refusal(decide(held, other).reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
+      assertThat(errorCode(decide(held, other).reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
     }
   }
 
   /** Rule K2: the reservation of a finished run is replaced by one with a higher epoch. */
   @Test
   void aHolderIsReplacedByACallerThatNamesItsEpoch() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Decision decision = decide(held, supersede("vol0", HASH_BACKUP, "r2", 2));
-    assertThat(reserved(decision.reply()).epoch()).isEqualTo(3);
+    assertThat(reservationOf(decision.reply()).epoch()).isEqualTo(3);
     assertThat(decision.next().holders("vol0"))
         .extracting(Reservation::originalRunId)
         .containsExactly("r2");
@@ -173,23 +177,23 @@ class CatalogRulesTest {
   @Test
   void aHolderOtherThanTheFinishedOneIsNotReplaced() {
     CatalogState held =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", FULL_BACKUP, "r1"),
             supersede("vol0", FULL_BACKUP, "r2", 2));
     Decision late = decide(held, supersede("vol0", FULL_BACKUP, "r3", 2));
-    assertThat(refusal(late.reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
+    assertThat(errorCode(late.reply())).isEqualTo(ErrorCode.ALREADY_RUNNING);
   }
 
   @Test
   void supersedingAHolderThatIsGoneJustReserves() {
-    Decision decision = decide(withVolume("vol0"), supersede("vol0", FULL_BACKUP, "r2", 1));
-    assertThat(reserved(decision.reply()).epoch()).isEqualTo(2);
+    Decision decision = decide(stateWithVolume("vol0"), supersede("vol0", FULL_BACKUP, "r2", 1));
+    assertThat(reservationOf(decision.reply()).epoch()).isEqualTo(2);
   }
 
   @Test
   void aReleaseOfAnotherEpochChangesNothing() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     for (long epoch : new long[] {0, 1, 3}) {
       Decision decision = decide(held, new Command.ReleaseReservation("vol0", epoch));
       assertThat(decision.reply()).isEqualTo(new Reply.Done());
@@ -199,9 +203,9 @@ class CatalogRulesTest {
 
   @Test
   void aReleaseIsIdempotent() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Command.ReleaseReservation release = new Command.ReleaseReservation("vol0", 2);
-    CatalogState free = after(held, release);
+    CatalogState free = stateAfter(held, release);
     assertThat(free.holders("vol0")).isEmpty();
     assertThat(decide(free, release).next()).isSameAs(free);
   }
@@ -209,14 +213,14 @@ class CatalogRulesTest {
   @Test
   void volumesAreReservedIndependently() {
     CatalogState state =
-        after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"), reserve("vol1", ADD_VOLUME, "r2"));
+        stateAfter(EMPTY, reserve("vol0", ADD_VOLUME, "r1"), reserve("vol1", ADD_VOLUME, "r2"));
     assertThat(state.reservations()).hasSize(2);
   }
 
   @Test
   void anUnknownVolumeIsNotReservedForOperationsThatNeedItToExist() {
     for (OperationKind kind : List.of(FULL_BACKUP, HASH_BACKUP, DELETE_POINT, CLEAR_VOLUME)) {
-      assertThat(refusal(decide(EMPTY, reserve("vol0", kind, "r")).reply()))
+      assertThat(errorCode(decide(EMPTY, reserve("vol0", kind, "r")).reply()))
           .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
     }
   }
@@ -225,12 +229,12 @@ class CatalogRulesTest {
   @Test
   void aVolumeIsClearedAgainAfterItsRecordIsGone() {
     CatalogState cleared =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2));
-    assertThat(reserved(decide(cleared, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
+    assertThat(reservationOf(decide(cleared, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
         .isEqualTo(3);
   }
 
@@ -239,11 +243,11 @@ class CatalogRulesTest {
     for (String text : Arrays.asList(null, "", "x".repeat(CatalogRules.TEXT_MAX + 1))) {
       Command.ReserveVolume bad =
           new Command.ReserveVolume("vol0", ADD_VOLUME, text, "r", "hash", Optional.empty());
-      assertThat(refusal(decide(EMPTY, bad).reply())).isEqualTo(ErrorCode.BAD_INPUT);
+      assertThat(errorCode(decide(EMPTY, bad).reply())).isEqualTo(ErrorCode.BAD_INPUT);
     }
     Command.ReserveVolume badName =
         new Command.ReserveVolume("../x", ADD_VOLUME, "w", "r", "hash", Optional.empty());
-    assertThat(refusal(decide(EMPTY, badName).reply())).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(errorCode(decide(EMPTY, badName).reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   // ---- fencing
@@ -252,8 +256,8 @@ class CatalogRulesTest {
   @Test
   void recordsAreChangedOnlyUnderTheEpochThatHoldsTheVolume() {
     CatalogState superseded =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", FULL_BACKUP, "r1"),
             supersede("vol0", CLEAR_VOLUME, "r2", 2));
     for (long epoch : new long[] {0, 1, 2, 4}) {
@@ -262,32 +266,32 @@ class CatalogRulesTest {
               new Command.WriteVolumeRecord(epoch, record("vol0", 2)),
               new Command.RemoveVolumeRecord(epoch, "vol0"))) {
         Decision decision = decide(superseded, command);
-        assertThat(refusal(decision.reply())).as("epoch %d", epoch).isEqualTo(ErrorCode.FENCED);
+        assertThat(errorCode(decision.reply())).as("epoch %d", epoch).isEqualTo(ErrorCode.FENCED);
         assertThat(decision.changes()).isEmpty();
       }
     }
-    after(superseded, new Command.WriteVolumeRecord(3, record("vol0", 2)));
-    after(superseded, new Command.RemoveVolumeRecord(3, "vol0"));
+    stateAfter(superseded, new Command.WriteVolumeRecord(3, record("vol0", 2)));
+    stateAfter(superseded, new Command.RemoveVolumeRecord(3, "vol0"));
   }
 
   @Test
   void aRecordIsNotChangedAfterTheReservationWasReleased() {
     Decision decision =
-        decide(withVolume("vol0"), new Command.WriteVolumeRecord(1, record("vol0", 2)));
-    assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.FENCED);
+        decide(stateWithVolume("vol0"), new Command.WriteVolumeRecord(1, record("vol0", 2)));
+    assertThat(errorCode(decision.reply())).isEqualTo(ErrorCode.FENCED);
   }
 
   /** Rule K2: the epoch increases with each reservation, even if the volume was removed. */
   @Test
   void epochsKeepIncreasingAfterTheVolumeIsRemoved() {
     CatalogState removed =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2));
     assertThat(removed.volumes()).isEmpty();
-    assertThat(reserved(decide(removed, reserve("vol0", ADD_VOLUME, "r2")).reply()).epoch())
+    assertThat(reservationOf(decide(removed, reserve("vol0", ADD_VOLUME, "r2")).reply()).epoch())
         .isEqualTo(3);
   }
 
@@ -298,11 +302,11 @@ class CatalogRulesTest {
    */
   @Test
   void aRecordIsSignedAndStoredAsItsNextVersion() throws MalformedFrameException {
-    CatalogState held = after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
+    CatalogState held = stateAfter(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
     Decision decision = decide(held, new Command.WriteVolumeRecord(1, record("vol0", 1)));
     SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
     assertThat(Cbor.decodeVolumeRecord(signed))
-        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(Catalogs.HISTORY));
+        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(CatalogFixtures.HISTORY));
     assertThat(decision.next().records().volumeRecords()).containsExactly(signed);
   }
 
@@ -311,16 +315,16 @@ class CatalogRulesTest {
    */
   @Test
   void aVolumeKeepsTheNumberOfItsFirstRecord() throws MalformedFrameException {
-    CatalogState first = withVolume("vol0");
-    CatalogState held = after(first, reserve("vol0", RESIZE, "r9"));
+    CatalogState first = stateWithVolume("vol0");
+    CatalogState held = stateAfter(first, reserve("vol0", RESIZE, "r9"));
     VolumeRecord fromAnOldClient = record("vol0", 1).withSize(2 << 20);
     Decision decision = decide(held, new Command.WriteVolumeRecord(2, fromAnOldClient));
     SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
     assertThat(Cbor.decodeVolumeRecord(signed).createdVersion()).contains(1L);
 
     CatalogState cleared =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", CLEAR_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2),
@@ -332,10 +336,10 @@ class CatalogRulesTest {
   /** Rule K1: changed only by compare-and-set. */
   @Test
   void aRecordThatIsNotTheNextVersionIsRefused() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", ADD_VOLUME, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", ADD_VOLUME, "r1"));
     for (long version : new long[] {3, 4}) {
       Decision decision = decide(held, new Command.WriteVolumeRecord(2, record("vol0", version)));
-      assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.VERSION_CONFLICT);
+      assertThat(errorCode(decision.reply())).isEqualTo(ErrorCode.VERSION_CONFLICT);
     }
     VolumeRecord other =
         VolumeRecord.builder()
@@ -348,13 +352,13 @@ class CatalogRulesTest {
             .archives(List.of("a0"))
             .primary("a0")
             .build();
-    assertThat(refusal(decide(held, new Command.WriteVolumeRecord(2, other)).reply()))
+    assertThat(errorCode(decide(held, new Command.WriteVolumeRecord(2, other)).reply()))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
   }
 
   @Test
   void writingARecordIsIdempotent() {
-    CatalogState held = after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
+    CatalogState held = stateAfter(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
     Command.ForCatalog write = new Command.WriteVolumeRecord(1, record("vol0", 1));
     Decision first = decide(held, write);
     Decision again = decide(first.next(), write);
@@ -364,9 +368,9 @@ class CatalogRulesTest {
 
   @Test
   void removingARecordIsIdempotent() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
     Command.ForCatalog remove = new Command.RemoveVolumeRecord(2, "vol0");
-    CatalogState removed = after(held, remove);
+    CatalogState removed = stateAfter(held, remove);
     assertThat(removed.volumes()).isEmpty();
     assertThat(decide(removed, remove).next()).isSameAs(removed);
   }
@@ -376,12 +380,12 @@ class CatalogRulesTest {
   /** Rule K1: changed only by compare-and-set. */
   @Test
   void aServerWriteRequiresTheVersionThatTheWriterSaw() {
-    CatalogState one = after(EMPTY, new Command.WriteServer(server("a0", 1), 0));
-    assertThat(refusal(decide(one, new Command.WriteServer(server("a0", 2), 0)).reply()))
+    CatalogState one = stateAfter(EMPTY, new Command.WriteServer(server("a0", 1), 0));
+    assertThat(errorCode(decide(one, new Command.WriteServer(server("a0", 2), 0)).reply()))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    assertThat(refusal(decide(one, new Command.WriteServer(server("a1", 2), 1)).reply()))
+    assertThat(errorCode(decide(one, new Command.WriteServer(server("a1", 2), 1)).reply()))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    CatalogState two = after(one, new Command.WriteServer(server("a0", 2), 1));
+    CatalogState two = stateAfter(one, new Command.WriteServer(server("a0", 2), 1));
     assertThat(two.records().servers()).containsExactly(server("a0", 2));
     assertThat(two.records().serverVersions()).containsEntry("a0", 2L);
   }
@@ -389,7 +393,7 @@ class CatalogRulesTest {
   @Test
   void writingAServerIsIdempotent() {
     Command.ForCatalog write = new Command.WriteServer(server("a0", 1), 0);
-    CatalogState one = after(EMPTY, write);
+    CatalogState one = stateAfter(EMPTY, write);
     Decision again = decide(one, write);
     assertThat(again.reply()).isEqualTo(new Reply.Written(1));
     assertThat(again.next()).isSameAs(one);
@@ -400,8 +404,8 @@ class CatalogRulesTest {
   @Test
   void aReadReturnsEverythingAtOneRevision() {
     CatalogState state =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             new Command.WriteServer(server("a0", 1), 0),
             reserve("vol0", FULL_BACKUP, "r1"));
     Reply.CatalogRecords records =
@@ -461,7 +465,7 @@ class CatalogRulesTest {
             Optional.empty(),
             Optional.empty());
     CatalogState state =
-        after(
+        stateAfter(
             CatalogState.of(snapshot, 1),
             reserve("last", ADD_VOLUME, "r1"),
             new Command.WriteVolumeRecord(1, record("last", 1)),
@@ -479,7 +483,7 @@ class CatalogRulesTest {
     ServerRecord large =
         new ServerRecord("a0", Role.ARCHIVE, "n0", "x".repeat(CatalogRules.RECORD_BYTES_MAX), "");
     Decision decision = decide(EMPTY, new Command.WriteServer(large, 0));
-    assertThat(refusal(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
+    assertThat(errorCode(decision.reply())).isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   private static boolean refusedForSpace(Reply reply) {

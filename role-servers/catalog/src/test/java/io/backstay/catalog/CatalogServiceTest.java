@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -14,8 +14,8 @@ import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -114,13 +114,13 @@ class CatalogServiceTest {
   void aRolledBackCatalogChangesNothingRuleJ5() throws Exception {
     catalog.start();
     CatalogVersion own = catalog.catalogMark().orElseThrow();
-    tell("a1", new CatalogVersion(own.history().fork(0, new Random(1)), 1L << 40));
-    reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
-    tell("a0", new CatalogVersion(own.history(), 99));
-    assertThat(Catalogs.refusal(ask(reserve("vol1", ADD_VOLUME, "r2"))))
+    reportVersion("a1", new CatalogVersion(own.history().fork(0, new Random(1)), 1L << 40));
+    reservationOf(ask(reserve("vol0", ADD_VOLUME, "r1")));
+    reportVersion("a0", new CatalogVersion(own.history(), 99));
+    assertThat(CatalogFixtures.errorCode(ask(reserve("vol1", ADD_VOLUME, "r2"))))
         .isEqualTo(ErrorCode.HISTORY_DIVERGED);
-    tell("a0", own);
-    reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
+    reportVersion("a0", own);
+    reservationOf(ask(reserve("vol1", ADD_VOLUME, "r2")));
   }
 
   /** Rule U9: otherwise, any member could stop the catalog. */
@@ -135,13 +135,14 @@ class CatalogServiceTest {
             catalog.handle(proxy, new Command.ReadCatalog(Optional.of(later), Optional.empty()));
     catalog.handle(proxy, new Command.ReadCatalog(Optional.of(later), records.proof()));
     assertThat(records.proof()).isPresent();
-    reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
+    reservationOf(ask(reserve("vol0", ADD_VOLUME, "r1")));
     assertThat(catalog.catalogMark().orElseThrow().revision()).isLessThan(100);
   }
 
-  private void tell(String archive, CatalogVersion known) throws Exception {
+  private void reportVersion(String archive, CatalogVersion known) throws Exception {
     CatalogDigest proof =
-        CatalogDigest.of(Brief.catalogRecords(known, "g", List.of(), List.of(), List.of()));
+        CatalogDigest.of(
+            RecordFixtures.catalogRecords(known, "g", List.of(), List.of(), List.of()));
     catalog.handle(
         new Peer("g", archive, Role.ARCHIVE),
         new Command.ReadCatalog(Optional.of(known), Optional.of(UNSIGNED.sign(Cbor.write(proof)))));
@@ -168,7 +169,7 @@ class CatalogServiceTest {
   void aReservationRecordsWhenItWasGranted() throws Exception {
     catalog.start();
     Instant before = Instant.now();
-    Instant since = reserved(ask(reserve("vol0", ADD_VOLUME, "r1"))).since();
+    Instant since = reservationOf(ask(reserve("vol0", ADD_VOLUME, "r1"))).since();
     assertThat(since).isBetween(before, Instant.now());
   }
 

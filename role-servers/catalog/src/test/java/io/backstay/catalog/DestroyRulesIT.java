@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,25 +36,25 @@ class DestroyRulesIT {
   @Test
   void onlyTheRunThatHoldsTheVolumeMayDestroy() {
     for (OperationKind kind : DESTROYING) {
-      CatalogState held = after(withVolume("vol0"), reserve("vol0", kind, "r1"));
+      CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", kind, "r1"));
       assertThat(ask(held, kind, "r1", 2)).isEqualTo(new Reply.Done());
-      assertThat(refusal(ask(held, kind, "unknown", 2))).isEqualTo(ErrorCode.FENCED);
-      assertThat(refusal(ask(held, kind, "r1", 1))).isEqualTo(ErrorCode.FENCED);
-      assertThat(refusal(ask(held, kind, "r1", 3))).isEqualTo(ErrorCode.FENCED);
+      assertThat(errorCode(ask(held, kind, "unknown", 2))).isEqualTo(ErrorCode.FENCED);
+      assertThat(errorCode(ask(held, kind, "r1", 1))).isEqualTo(ErrorCode.FENCED);
+      assertThat(errorCode(ask(held, kind, "r1", 3))).isEqualTo(ErrorCode.FENCED);
       Command.CheckDestroyAllowed elsewhere =
           new Command.CheckDestroyAllowed("vol1", kind, "r1", 2, NOON);
-      assertThat(refusal(decide(held, elsewhere).reply())).isEqualTo(ErrorCode.FENCED);
+      assertThat(errorCode(decide(held, elsewhere).reply())).isEqualTo(ErrorCode.FENCED);
     }
   }
 
   @Test
   void aRunThatReleasedTheVolumeMayNeitherDestroyNorReserveAgain() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
-    CatalogState released = after(held, new Command.ReleaseReservation("vol0", 2));
-    assertThat(refusal(ask(released, CLEAR_VOLUME, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
-    assertThat(refusal(decide(released, reserve("vol0", CLEAR_VOLUME, "r1")).reply()))
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState released = stateAfter(held, new Command.ReleaseReservation("vol0", 2));
+    assertThat(errorCode(ask(released, CLEAR_VOLUME, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
+    assertThat(errorCode(decide(released, reserve("vol0", CLEAR_VOLUME, "r1")).reply()))
         .isEqualTo(ErrorCode.SUPERSEDED);
-    assertThat(reserved(decide(released, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
+    assertThat(reservationOf(decide(released, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
         .as("another run is free to")
         .isEqualTo(3);
   }
@@ -62,10 +62,10 @@ class DestroyRulesIT {
   /** Rule G6. */
   @Test
   void aPendingCancelStopsOnlyThatOperationOfThatRun() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
-    CatalogState left = after(held, new Command.QueueCancel("r1/step", "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState left = stateAfter(held, new Command.QueueCancel("r1/step", "r1"));
 
-    assertThat(refusal(decide(left, new Command.CheckResumeAllowed("r1/step", "r1")).reply()))
+    assertThat(errorCode(decide(left, new Command.CheckResumeAllowed("r1/step", "r1")).reply()))
         .isEqualTo(ErrorCode.CANCELLED);
     assertThat(decide(left, new Command.CheckResumeAllowed("r1/step", "after-a-reset")).reply())
         .isEqualTo(new Reply.Done());
@@ -77,31 +77,31 @@ class DestroyRulesIT {
   @Test
   void aRunThatWasSupersededMayNeitherDestroyNorReserveAgain() {
     CatalogState taken =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", DELETE_POINT, "r1"),
             supersede("vol0", FULL_BACKUP, "r2", 2));
-    assertThat(refusal(ask(taken, DELETE_POINT, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
-    assertThat(refusal(decide(taken, supersede("vol0", DELETE_POINT, "r1", 3)).reply()))
+    assertThat(errorCode(ask(taken, DELETE_POINT, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
+    assertThat(errorCode(decide(taken, supersede("vol0", DELETE_POINT, "r1", 3)).reply()))
         .isEqualTo(ErrorCode.SUPERSEDED);
   }
 
   /** A run may have been cancelled after the copy that the catalog started from was made. */
   @Test
   void permissionsFromBeforeACatalogRecoveryDestroyNothing() {
-    CatalogState copy = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState copy = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
     assertThat(ask(copy, CLEAR_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
     long seen = copy.revision() + 5;
     CatalogState notified =
         with(copy, copy.ended(), Optional.of(new CatalogState.LostChanges(seen, NOON)));
     Command.CheckDestroyAllowed early =
         new Command.CheckDestroyAllowed("vol0", CLEAR_VOLUME, "r1", 2, NOON.minusSeconds(1));
-    assertThat(refusal(decide(notified, early).reply())).isEqualTo(ErrorCode.SUPERSEDED);
+    assertThat(errorCode(decide(notified, early).reply())).isEqualTo(ErrorCode.SUPERSEDED);
     Command.CheckDestroyAllowed restore =
         new Command.CheckDestroyAllowed("vol0", RESTORE, "r2", 0, NOON.minusSeconds(1));
-    assertThat(refusal(decide(notified, restore).reply())).isEqualTo(ErrorCode.SUPERSEDED);
-    CatalogState next = after(notified, new Command.ReleaseReservation("vol0", 2));
-    assertThat(reserved(decide(next, reserve("vol0", DELETE_POINT, "r3")).reply()).epoch())
+    assertThat(errorCode(decide(notified, restore).reply())).isEqualTo(ErrorCode.SUPERSEDED);
+    CatalogState next = stateAfter(notified, new Command.ReleaseReservation("vol0", 2));
+    assertThat(reservationOf(decide(next, reserve("vol0", DELETE_POINT, "r3")).reply()).epoch())
         .as("no epoch is given twice")
         .isGreaterThan(seen);
   }
@@ -109,34 +109,35 @@ class DestroyRulesIT {
   /** A restore has no reservation. It may continue until its run is reported as ended. */
   @Test
   void aRestoreMayOverwriteUntilItsRunFinishes() {
-    CatalogState state = withVolume("vol0");
+    CatalogState state = stateWithVolume("vol0");
     assertThat(ask(state, RESTORE, "r1", 0)).isEqualTo(new Reply.Done());
-    CatalogState over = after(state, new Command.EndRun("r1"));
-    assertThat(refusal(ask(over, RESTORE, "r1", 0))).isEqualTo(ErrorCode.SUPERSEDED);
+    CatalogState over = stateAfter(state, new Command.EndRun("r1"));
+    assertThat(errorCode(ask(over, RESTORE, "r1", 0))).isEqualTo(ErrorCode.SUPERSEDED);
     assertThat(decide(over, new Command.EndRun("r1")).next()).as("told twice").isSameAs(over);
     for (String run : new String[] {null, "", "r".repeat(CatalogRules.TEXT_MAX + 1)})
-      assertThat(refusal(decide(state, new Command.EndRun(run)).reply()))
+      assertThat(errorCode(decide(state, new Command.EndRun(run)).reply()))
           .isEqualTo(ErrorCode.BAD_INPUT);
   }
 
   /** A direct command of an operator has no run. */
   @Test
   void aCommandWithoutARunDestroysNothingWhileARunHoldsTheVolume() {
-    CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
-    assertThat(refusal(ask(held, RESET_VOLUME, "", 0))).isEqualTo(ErrorCode.WRONG_STATE);
-    assertThat(ask(after(held, new Command.ReleaseReservation("vol0", 2)), RESET_VOLUME, "", 0))
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
+    assertThat(errorCode(ask(held, RESET_VOLUME, "", 0))).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(
+            ask(stateAfter(held, new Command.ReleaseReservation("vol0", 2)), RESET_VOLUME, "", 0))
         .isEqualTo(new Reply.Done());
   }
 
   @Test
   void runsThatDestroyNothingAreNotRemembered() {
     CatalogState state =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", FULL_BACKUP, "r1"),
             new Command.ReleaseReservation("vol0", 2));
     assertThat(state.ended()).isEmpty();
-    assertThat(reserved(decide(state, reserve("vol0", FULL_BACKUP, "r1")).reply()).epoch())
+    assertThat(reservationOf(decide(state, reserve("vol0", FULL_BACKUP, "r1")).reply()).epoch())
         .isEqualTo(3);
   }
 
@@ -146,7 +147,7 @@ class DestroyRulesIT {
     Map<String, Instant> ended = new TreeMap<>(Map.of("r1", NOON));
     Instant later = NOON.plus(CatalogState.ENDED_RETENTION);
     for (int i = 1; i < CatalogState.ENDED_RETAINED_MIN; i++) ended.put("run" + i, later);
-    CatalogState state = with(withVolume("vol0"), ended);
+    CatalogState state = with(stateWithVolume("vol0"), ended);
     assertThat(ended(state, later, "r2").ended()).containsKeys("r1", "r2");
     assertThat(ended(state, later.plusSeconds(1), "r2").ended())
         .doesNotContainKey("r1")
@@ -156,7 +157,7 @@ class DestroyRulesIT {
   /** When the clock is corrected, the run's grant becomes valid again. */
   @Test
   void aForwardClockJumpDoesNotExpireAnyRun() {
-    CatalogState state = after(withVolume("vol0"), new Command.EndRun("r1"));
+    CatalogState state = stateAfter(stateWithVolume("vol0"), new Command.EndRun("r1"));
     assertThat(ended(state, NOON.plus(Duration.ofDays(4000)), "r2").ended())
         .containsOnlyKeys("r1", "r2");
   }
@@ -170,14 +171,14 @@ class DestroyRulesIT {
   void noDestructiveRunStartsWhenNoMoreRunsCanBeRemembered() {
     Map<String, Instant> ended = new TreeMap<>();
     for (int i = 0; i < DestroyRules.ENDED_RUNS_MAX; i++) ended.put("run" + i, NOON);
-    CatalogState full = with(withVolume("vol0"), ended);
-    assertThat(refusal(decide(full, new Command.EndRun("r")).reply()))
+    CatalogState full = with(stateWithVolume("vol0"), ended);
+    assertThat(errorCode(decide(full, new Command.EndRun("r")).reply()))
         .isEqualTo(ErrorCode.NO_SPACE);
     Command.ReserveVolume clear = reserve("vol0", CLEAR_VOLUME, "r");
-    assertThat(refusal(decide(full, clear).reply())).isEqualTo(ErrorCode.NO_SPACE);
-    reserved(decide(full, reserve("vol0", FULL_BACKUP, "r")).reply());
+    assertThat(errorCode(decide(full, clear).reply())).isEqualTo(ErrorCode.NO_SPACE);
+    reservationOf(decide(full, reserve("vol0", FULL_BACKUP, "r")).reply());
     Instant later = NOON.plus(Duration.ofDays(3));
-    reserved(CatalogRules.decide(full, clear, later, UNSIGNED).reply());
+    reservationOf(CatalogRules.decide(full, clear, later, UNSIGNED).reply());
     assertThat(ended(full, later, "r").ended())
         .hasSize(CatalogState.ENDED_RETAINED_MIN)
         .containsKey("r");
@@ -186,7 +187,7 @@ class DestroyRulesIT {
   /** Rule T3: if the clock of an archive is wrong, no point expires there. */
   @Test
   void nothingExpiresByAClockThatDiffersGreatlyFromTheCatalogs() {
-    CatalogState state = withVolume("vol0");
+    CatalogState state = stateWithVolume("vol0");
     for (int minutes : List.of(-6, -4, 4, 6)) {
       Reply reply =
           decide(
@@ -195,7 +196,7 @@ class DestroyRulesIT {
                       "vol0", RETAIN, "r1", 0, null, NOON.plusSeconds(60L * minutes)))
               .reply();
       if (Math.abs(minutes) < 5) assertThat(reply).isEqualTo(new Reply.Done());
-      else assertThat(refusal(reply)).isEqualTo(ErrorCode.CLOCK_SKEW);
+      else assertThat(errorCode(reply)).isEqualTo(ErrorCode.CLOCK_SKEW);
     }
   }
 
@@ -236,10 +237,10 @@ class DestroyRulesIT {
   void finishedRunsStayFinishedAfterACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
-      FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       store.execute(state -> decide(state, new Command.EndRun("r1")));
-      disk.processDeath();
-      store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      disk.killProcess();
+      store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       assertThat(store.state().ended()).containsOnlyKeys("r1");
     }
   }
@@ -253,8 +254,8 @@ class DestroyRulesIT {
   @Test
   void aVolumeThatIsAddedAgainHasANewerRecordThanAnyBefore() throws Exception {
     CatalogState state =
-        after(
-            withVolume("vol0"),
+        stateAfter(
+            stateWithVolume("vol0"),
             reserve("vol0", SET_VOLUME, "r1"),
             new Command.WriteVolumeRecord(2, record("vol0", 2)),
             new Command.ReleaseReservation("vol0", 2),
@@ -267,7 +268,7 @@ class DestroyRulesIT {
     SignedContent signed = ((Reply.SignedRecord) added.reply()).record();
     assertThat(Cbor.decodeVolumeRecord(signed).version()).isEqualTo(4);
     assertThat(decide(added.next(), write).reply()).as("the same again").isEqualTo(added.reply());
-    after(
+    stateAfter(
         added.next(),
         new Command.ReleaseReservation("vol0", 4),
         supersede("vol0", SET_VOLUME, "r4", 4),
@@ -276,9 +277,10 @@ class DestroyRulesIT {
 
   @Test
   void aReservationWritesAtMostOneVersion() {
-    CatalogState held = after(Catalogs.EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
-    CatalogState added = after(held, new Command.WriteVolumeRecord(1, record("vol0", 1)));
-    assertThat(refusal(decide(added, new Command.WriteVolumeRecord(1, record("vol0", 2))).reply()))
+    CatalogState held = stateAfter(CatalogFixtures.EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
+    CatalogState added = stateAfter(held, new Command.WriteVolumeRecord(1, record("vol0", 1)));
+    assertThat(
+            errorCode(decide(added, new Command.WriteVolumeRecord(1, record("vol0", 2))).reply()))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
     assertThat(added.volumes().get("vol0").record().version()).isEqualTo(1);
   }

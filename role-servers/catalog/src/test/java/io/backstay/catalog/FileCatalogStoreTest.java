@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -38,20 +38,20 @@ class FileCatalogStoreTest {
     FileCatalogStore store = open(NEVER);
     fill(store, 10);
     CatalogState before = store.state();
-    disk.processDeath();
+    disk.killProcess();
     assertThat(open(NEVER).state()).isEqualTo(before);
   }
 
   @Test
   void anEmptyDirectoryBecomesTheCatalogOfANewGroup() throws IOException {
-    assertThat(open(NEVER).state()).isEqualTo(Catalogs.EMPTY);
+    assertThat(open(NEVER).state()).isEqualTo(CatalogFixtures.EMPTY);
     assertThat(directory().list()).containsExactly("log-0000000001", SECOND, SNAPSHOT);
   }
 
   @Test
   void theCatalogOfAnotherGroupIsNotOpened() throws IOException {
     open(NEVER);
-    assertThatThrownBy(() -> Catalogs.open(directory(), "other", NEVER))
+    assertThatThrownBy(() -> CatalogFixtures.open(directory(), "other", NEVER))
         .hasMessageContaining("belongs to group g, but this server is configured for group other");
   }
 
@@ -65,7 +65,7 @@ class FileCatalogStoreTest {
     List<String> names = directory().list();
     assertThat(names).hasSize(3).noneMatch(name -> name.endsWith("-0000000001"));
     CatalogState before = store.state();
-    disk.processDeath();
+    disk.killProcess();
     assertThat(open(500).state()).isEqualTo(before);
   }
 
@@ -73,13 +73,14 @@ class FileCatalogStoreTest {
   @Test
   void epochsKeepIncreasingAfterCompactionRemovalAndRestart() throws IOException {
     FileCatalogStore store = open(1); // each change causes a compaction
-    tell(store, reserve("vol0", ADD_VOLUME, "r1"));
-    tell(store, new Command.WriteVolumeRecord(1, record("vol0", 1)));
-    tell(store, new Command.RemoveVolumeRecord(1, "vol0"));
-    tell(store, new Command.ReleaseReservation("vol0", 1));
-    disk.processDeath();
+    execute(store, reserve("vol0", ADD_VOLUME, "r1"));
+    execute(store, new Command.WriteVolumeRecord(1, record("vol0", 1)));
+    execute(store, new Command.RemoveVolumeRecord(1, "vol0"));
+    execute(store, new Command.ReleaseReservation("vol0", 1));
+    disk.killProcess();
     store = open(1);
-    assertThat(reserved(tell(store, reserve("vol0", ADD_VOLUME, "r2"))).epoch()).isEqualTo(2);
+    assertThat(reservationOf(execute(store, reserve("vol0", ADD_VOLUME, "r2"))).epoch())
+        .isEqualTo(2);
   }
 
   // ---- failures of the disk
@@ -89,10 +90,11 @@ class FileCatalogStoreTest {
     FileCatalogStore store = open(NEVER);
     fill(store, 3);
     disk.failNextFlush(LOG);
-    assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
+    assertThatThrownBy(() -> execute(store, reserve("vol0", ADD_VOLUME, "r1")))
         .isInstanceOf(IOException.class);
     // The run retries. The change from its first attempt may already exist.
-    assertThat(reserved(tell(store, reserve("vol0", ADD_VOLUME, "r1"))).epoch()).isEqualTo(1);
+    assertThat(reservationOf(execute(store, reserve("vol0", ADD_VOLUME, "r1"))).epoch())
+        .isEqualTo(1);
     assertThat(directory().list())
         .containsExactly("log-0000000002", "second-snapshot-0000000002", "snapshot-0000000002");
     CatalogState before = store.state();
@@ -105,27 +107,27 @@ class FileCatalogStoreTest {
     FileCatalogStore store = open(NEVER);
     disk.failNextFlush(LOG);
     disk.failWrites("/catalog/log-0000000002", 0, NEVER);
-    assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
+    assertThatThrownBy(() -> execute(store, reserve("vol0", ADD_VOLUME, "r1")))
         .isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> tell(store, new Command.ReadCatalog()))
+    assertThatThrownBy(() -> execute(store, new Command.ReadCatalog()))
         .isInstanceOf(IOException.class);
-    disk.healFaults();
-    assertThat(((Reply.CatalogRecords) tell(store, new Command.ReadCatalog())).reservations())
+    disk.clearFaults();
+    assertThat(((Reply.CatalogRecords) execute(store, new Command.ReadCatalog())).reservations())
         .hasSize(1);
   }
 
   @Test
   void aFullDiskBlocksChangesUntilSpaceIsFreedButNeverReads() throws IOException {
     FileCatalogStore store = open(NEVER);
-    tell(store, new Command.WriteServer(server("a0", 1), 0));
+    execute(store, new Command.WriteServer(server("a0", 1), 0));
     disk.capacity(1);
-    assertThatThrownBy(() -> tell(store, new Command.WriteServer(server("a1", 1), 0)))
+    assertThatThrownBy(() -> execute(store, new Command.WriteServer(server("a1", 1), 0)))
         .isInstanceOf(NoSpaceException.class)
         .hasMessageContaining("0 bytes free");
-    assertThat(((Reply.CatalogRecords) tell(store, new Command.ReadCatalog())).servers())
+    assertThat(((Reply.CatalogRecords) execute(store, new Command.ReadCatalog())).servers())
         .hasSize(1);
     disk.capacity(NEVER);
-    assertThat(tell(store, new Command.WriteServer(server("a1", 1), 0)))
+    assertThat(execute(store, new Command.WriteServer(server("a1", 1), 0)))
         .isEqualTo(new Reply.Written(1));
     CatalogState before = store.state();
     disk.powerLoss(new Random(2));
@@ -141,12 +143,12 @@ class FileCatalogStoreTest {
     try (AppendFile file = other.openForAppend("file")) {
       file.allocate(other.usableBytes());
     }
-    FileCatalogStore store = Catalogs.open(reserved.child("catalog"), "g", 10_000);
+    FileCatalogStore store = CatalogFixtures.open(reserved.child("catalog"), "g", 10_000);
     fill(store, 200);
     assertThat(other.usableBytes()).isLessThan(1 << 20);
     CatalogState before = store.state();
     disk.powerLoss(new Random(2));
-    assertThat(Catalogs.open(disk.directory("/server/catalog"), "g", NEVER).state())
+    assertThat(CatalogFixtures.open(disk.directory("/server/catalog"), "g", NEVER).state())
         .isEqualTo(before);
   }
 
@@ -154,7 +156,7 @@ class FileCatalogStoreTest {
   void nothingIsWrittenAfterTheCatalogWasClosed() throws IOException {
     FileCatalogStore store = open(NEVER);
     store.close();
-    assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
+    assertThatThrownBy(() -> execute(store, reserve("vol0", ADD_VOLUME, "r1")))
         .hasMessageContaining("shutting down");
     assertThat(directory().list()).containsExactly("log-0000000001", SECOND, SNAPSHOT);
   }
@@ -167,9 +169,9 @@ class FileCatalogStoreTest {
     fill(store, 5);
     CatalogState before = store.state();
     long length = store.logBytes();
-    tell(store, reserve("vol9", ADD_VOLUME, "r1"));
-    disk.rot(LOG, length + 30, 3);
-    disk.processDeath();
+    execute(store, reserve("vol9", ADD_VOLUME, "r1"));
+    disk.flipBit(LOG, length + 30, 3);
+    disk.killProcess();
     assertThat(open(NEVER).state()).isEqualTo(before);
   }
 
@@ -178,11 +180,11 @@ class FileCatalogStoreTest {
     FileCatalogStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
-    disk.processDeath();
+    disk.killProcess();
     int logBytes = directory().read("log-0000000001").length;
     int lastEntry = logBytes - entryBytes(directory());
     for (int at = 0; at < lastEntry; at++) refusesWithBitFlipped(LOG, at);
-    disk.rot("/catalog/" + SECOND, 30, 3);
+    disk.flipBit("/catalog/" + SECOND, 30, 3);
     int snapshotBytes = directory().read(SNAPSHOT).length;
     for (int at = 0; at < snapshotBytes; at++) refusesWithBitFlipped("/catalog/" + SNAPSHOT, at);
     assertThat(open(NEVER).state()).isEqualTo(before);
@@ -193,8 +195,8 @@ class FileCatalogStoreTest {
     FileCatalogStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
-    disk.processDeath();
-    disk.rot("/catalog/" + SNAPSHOT, 30, 3);
+    disk.killProcess();
+    disk.flipBit("/catalog/" + SNAPSHOT, 30, 3);
     assertThat(open(NEVER).state()).isEqualTo(before);
     directory().delete("snapshot-0000000002");
     assertThat(open(NEVER).state()).isEqualTo(before);
@@ -204,9 +206,9 @@ class FileCatalogStoreTest {
   @Test
   void aCatalogThatHasLostBothSnapshotsNeverStartsEmpty() throws IOException {
     fill(open(NEVER), 5);
-    disk.processDeath();
+    disk.killProcess();
     open(NEVER); // the log of this generation is still empty
-    disk.processDeath();
+    disk.killProcess();
     directory().delete("snapshot-0000000002");
     directory().delete("second-snapshot-0000000002");
     assertThatThrownBy(() -> open(NEVER))
@@ -215,20 +217,20 @@ class FileCatalogStoreTest {
   }
 
   private void refusesWithBitFlipped(String path, int at) throws IOException {
-    disk.rot(path, at, at % 8);
+    disk.flipBit(path, at, at % 8);
     TreeMap<String, String> found = content();
     assertThatThrownBy(() -> open(NEVER))
         .as("%s byte %d", path, at)
         .isInstanceOf(IOException.class)
         .hasMessageContaining(path.substring("/catalog/".length()));
     assertThat(content()).isEqualTo(found);
-    disk.rot(path, at, at % 8);
+    disk.flipBit(path, at, at % 8);
   }
 
   @Test
   void aLogWithoutItsSnapshotOrASnapshotWithoutItsLogIsRefused() throws IOException {
     fill(open(NEVER), 5);
-    disk.processDeath();
+    disk.killProcess();
     Directory directory = directory();
     directory.delete(SECOND);
     directory.rename(SNAPSHOT, "elsewhere");
@@ -298,7 +300,7 @@ class FileCatalogStoreTest {
             "writer " + i,
             () -> {
               try {
-                tell(store, reserve("vol" + i, ADD_VOLUME, "r" + i));
+                execute(store, reserve("vol" + i, ADD_VOLUME, "r" + i));
               } catch (IOException e) {
                 throw new AssertionError(e);
               }
@@ -333,7 +335,7 @@ class FileCatalogStoreTest {
                 "second",
                 () -> {
                   try {
-                    replies.add(tell(store, reserve("vol0", ADD_VOLUME, "other")));
+                    replies.add(execute(store, reserve("vol0", ADD_VOLUME, "other")));
                   } catch (IOException e) {
                     throw new AssertionError(e);
                   }
@@ -342,13 +344,13 @@ class FileCatalogStoreTest {
     first.join();
     second.join();
     assertThat(replies).hasSize(1);
-    assertThat(refusal(replies.getFirst())).isEqualTo(ErrorCode.ALREADY_RUNNING);
+    assertThat(errorCode(replies.getFirst())).isEqualTo(ErrorCode.ALREADY_RUNNING);
   }
 
   // ----
 
   private FileCatalogStore open(long logBytesMax) throws IOException {
-    return Catalogs.open(directory(), "g", logBytesMax);
+    return CatalogFixtures.open(directory(), "g", logBytesMax);
   }
 
   private Directory directory() {
@@ -373,11 +375,12 @@ class FileCatalogStoreTest {
 
   private static void fill(FileCatalogStore store, int commands) throws IOException {
     for (int i = 0; i < commands; i++) {
-      tell(store, new Command.WriteServer(server("a" + i % 3, i), i / 3));
+      execute(store, new Command.WriteServer(server("a" + i % 3, i), i / 3));
     }
   }
 
-  private static Reply tell(FileCatalogStore store, Command.ForCatalog command) throws IOException {
+  private static Reply execute(FileCatalogStore store, Command.ForCatalog command)
+      throws IOException {
     return store.execute(state -> decide(state, command));
   }
 }

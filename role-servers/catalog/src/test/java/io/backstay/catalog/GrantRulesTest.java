@@ -1,8 +1,8 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.NOON;
-import static io.backstay.catalog.Catalogs.UNSIGNED;
-import static io.backstay.catalog.Catalogs.decide;
+import static io.backstay.catalog.CatalogFixtures.NOON;
+import static io.backstay.catalog.CatalogFixtures.UNSIGNED;
+import static io.backstay.catalog.CatalogFixtures.decide;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
@@ -45,7 +45,7 @@ class GrantRulesTest {
   @Test
   void aGrantIsKeptUntilItsRunFinishes() {
     SignedContent grant = grant("r1", NOON);
-    CatalogState granted = decide(Catalogs.EMPTY, new Command.StoreGrant(grant)).next();
+    CatalogState granted = decide(CatalogFixtures.EMPTY, new Command.StoreGrant(grant)).next();
     assertThat(found(granted, "r1")).contains(grant);
     assertThat(found(granted, "r2")).isEmpty();
     CatalogState over = decide(granted, new Command.EndRun("r1")).next();
@@ -60,13 +60,14 @@ class GrantRulesTest {
   void anInvalidGrantIsRefused() {
     SignedContent text =
         new SignedContent(Bytes.of(new byte[9]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
-    assertThat(decide(Catalogs.EMPTY, new Command.StoreGrant(text)).reply())
+    assertThat(decide(CatalogFixtures.EMPTY, new Command.StoreGrant(text)).reply())
         .isInstanceOf(Reply.Refused.class);
   }
 
   @Test
   void anExpiredGrantIsRemovedWhenTheNextOneArrives() {
-    CatalogState state = decide(Catalogs.EMPTY, new Command.StoreGrant(grant("r1", NOON))).next();
+    CatalogState state =
+        decide(CatalogFixtures.EMPTY, new Command.StoreGrant(grant("r1", NOON))).next();
     Instant later = NOON.plus(Grant.VALID_FOR).plus(Duration.ofSeconds(1));
     var next = new Command.StoreGrant(grant("r2", later));
     assertThat(CatalogRules.decide(state, next, later, UNSIGNED).next().grants())
@@ -76,7 +77,7 @@ class GrantRulesTest {
   /** Rule G10. */
   @Test
   void theNumbersOfGrantsAndOfPermittedPathsAreLimited() {
-    CatalogState state = Catalogs.EMPTY;
+    CatalogState state = CatalogFixtures.EMPTY;
     for (int i = 0; i <= GrantRules.MAX; i++)
       state = decide(state, new Command.StoreGrant(grant("r" + i, NOON))).next();
     assertThat(state.grants()).hasSize(GrantRules.MAX);
@@ -94,14 +95,15 @@ class GrantRulesTest {
         UNSIGNED.sign(Cbor.write(new PathPermission("g", "vol0", List.of("n0:/dev/vol0"))));
     var permit = new Command.PermitPaths(paths);
     MemoryDisk disk = new MemoryDisk();
-    FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", 1);
+    FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", 1);
     store.execute(state -> decide(state, permit));
     store.execute(state -> decide(state, permit));
-    disk.processDeath();
-    CatalogState state = Catalogs.open(disk.directory("/catalog"), "g", 1).state();
+    disk.killProcess();
+    CatalogState state = CatalogFixtures.open(disk.directory("/catalog"), "g", 1).state();
     assertThat(state.records().paths()).as("for copies, too").containsExactly(paths);
-    state = decide(state, Catalogs.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
-    state = decide(state, new Command.WriteVolumeRecord(1, Catalogs.record("vol0", 1))).next();
+    state = decide(state, CatalogFixtures.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
+    state =
+        decide(state, new Command.WriteVolumeRecord(1, CatalogFixtures.record("vol0", 1))).next();
     state = decide(state, new Command.RemoveVolumeRecord(1, "vol0")).next();
     assertThat(state.records().paths()).isEmpty();
   }
@@ -109,13 +111,14 @@ class GrantRulesTest {
   /** Rule U2: a volume keeps its paths, because a recovery at night may need them. */
   @Test
   void theEndOfAClusterRecoveryRevokesItsPermission() throws Exception {
-    CatalogState state = Catalogs.EMPTY;
+    CatalogState state = CatalogFixtures.EMPTY;
     for (String name : List.of("lxd", "vol0")) {
       var paths = new PathPermission("g", name, List.of("n0:/srv/" + name));
       state = decide(state, new Command.PermitPaths(UNSIGNED.sign(Cbor.write(paths)))).next();
     }
-    state = decide(state, Catalogs.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
-    state = decide(state, new Command.WriteVolumeRecord(1, Catalogs.record("vol0", 1))).next();
+    state = decide(state, CatalogFixtures.reserve("vol0", OperationKind.ADD_VOLUME, "r1")).next();
+    state =
+        decide(state, new Command.WriteVolumeRecord(1, CatalogFixtures.record("vol0", 1))).next();
     for (String name : List.of("lxd", "vol0", "unknown"))
       state = decide(state, new Command.RevokePaths(name)).next();
     assertThat(state.paths()).containsOnlyKeys("vol0");
@@ -125,10 +128,10 @@ class GrantRulesTest {
   void grantsSurviveACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
-      FileCatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       store.execute(state -> decide(state, new Command.StoreGrant(grant("r1", NOON))));
-      disk.processDeath();
-      store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      disk.killProcess();
+      store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       assertThat(store.state().grants()).containsOnlyKeys("r1");
     }
   }

@@ -1,7 +1,7 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.NOON;
-import static io.backstay.catalog.Catalogs.UNSIGNED;
+import static io.backstay.catalog.CatalogFixtures.NOON;
+import static io.backstay.catalog.CatalogFixtures.UNSIGNED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationKind;
@@ -48,7 +48,7 @@ class OldCatalogIT {
     for (int i = 0; i < CatalogRules.EPOCHS_MAX; i++) epochs.put("vol" + i, 1L);
     var snapshot =
         new CatalogState.Snapshot(
-            Catalogs.HISTORY,
+            CatalogFixtures.HISTORY,
             "g",
             List.of(),
             List.of(),
@@ -65,17 +65,20 @@ class OldCatalogIT {
             Optional.empty());
     CatalogState full = CatalogState.of(snapshot, 1);
     assertThat(
-            Catalogs.decide(full, Catalogs.reserve("new", OperationKind.ADD_VOLUME, "r")).reply())
+            CatalogFixtures.decide(
+                    full, CatalogFixtures.reserve("new", OperationKind.ADD_VOLUME, "r"))
+                .reply())
         .isInstanceOf(Reply.Refused.class);
-    Catalogs.reserved(
-        Catalogs.decide(full, Catalogs.reserve("vol7", OperationKind.ADD_VOLUME, "r")).reply());
+    CatalogFixtures.reservationOf(
+        CatalogFixtures.decide(full, CatalogFixtures.reserve("vol7", OperationKind.ADD_VOLUME, "r"))
+            .reply());
   }
 
   /**
    * @param destroyingEvery one run in this many may destroy data, so the catalog remembers its end
    */
   private void staysSmall(int runs, int destroyingEvery) throws IOException {
-    store = Catalogs.open(directory(), "g", LOG_BYTES_MAX);
+    store = CatalogFixtures.open(directory(), "g", LOG_BYTES_MAX);
     for (int run = 0; run < runs; run++, now = now.plus(Duration.ofMinutes(26))) {
       String volume = "vol" + run % VOLUMES;
       OperationKind kind =
@@ -83,8 +86,10 @@ class OldCatalogIT {
               ? OperationKind.ADD_VOLUME
               : run % destroyingEvery == 0 ? OperationKind.APPLY : OperationKind.HASH_BACKUP;
       String id = new UUID(0, run).toString();
-      long epoch = Catalogs.reserved(answer(Catalogs.reserve(volume, kind, id))).epoch();
-      if (run < VOLUMES) answer(new Command.WriteVolumeRecord(epoch, Catalogs.record(volume, 1)));
+      long epoch =
+          CatalogFixtures.reservationOf(answer(CatalogFixtures.reserve(volume, kind, id))).epoch();
+      if (run < VOLUMES)
+        answer(new Command.WriteVolumeRecord(epoch, CatalogFixtures.record(volume, 1)));
       answer(new Command.ReleaseReservation(volume, epoch));
     }
     CatalogState before = store.state();

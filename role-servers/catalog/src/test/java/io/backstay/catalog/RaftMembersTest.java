@@ -58,7 +58,7 @@ class RaftMembersTest {
   }
 
   @Test
-  void aVoterThatIsAwayForTenMinutesIsReplacedByAStandbyRatherThanASpare() {
+  void aVoterThatIsUnreachableForTenMinutesIsReplacedByAStandbyRatherThanASpare() {
     NodeList five = list(3, "c0 c1 c2 c3 c4");
     Map<String, String> others = answering("c0@1 c1@1 c3@1 c4@1");
     assertThat(THREE.nextConfiguration(five, others, NOBODY_GONE))

@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;

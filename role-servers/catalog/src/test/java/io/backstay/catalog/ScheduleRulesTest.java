@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.*;
+import static io.backstay.catalog.CatalogFixtures.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.catalog.CatalogRules.Decision;
@@ -17,24 +17,25 @@ class ScheduleRulesTest {
   @Test
   void aScheduleWriteRequiresTheVersionThatTheWriterSaw() {
     Command.ForCatalog write = new Command.WriteSchedule(schedule("nightly", 0, false));
-    CatalogState one = after(Catalogs.EMPTY, write);
+    CatalogState one = stateAfter(CatalogFixtures.EMPTY, write);
     assertThat(decide(one, write).reply()).as("again").isEqualTo(new Reply.Written(1));
     assertThat(
-            refusal(decide(one, new Command.WriteSchedule(schedule("nightly", 0, true))).reply()))
+            errorCode(decide(one, new Command.WriteSchedule(schedule("nightly", 0, true))).reply()))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    CatalogState two = after(one, new Command.WriteSchedule(schedule("nightly", 1, true)));
+    CatalogState two = stateAfter(one, new Command.WriteSchedule(schedule("nightly", 1, true)));
     assertThat(decide(two, new Command.ListSchedules()).reply())
         .isEqualTo(new Reply.Schedules(List.of(schedule("nightly", 2, true)), Map.of()));
-    CatalogState resumedAgain = after(two, new Command.WriteSchedule(schedule("nightly", 2, true)));
+    CatalogState resumedAgain =
+        stateAfter(two, new Command.WriteSchedule(schedule("nightly", 2, true)));
     assertThat(resumedAgain.schedules().get("nightly").version()).as("a new version").isEqualTo(3);
-    CatalogState gone = after(two, new Command.RemoveSchedule("nightly"));
+    CatalogState gone = stateAfter(two, new Command.RemoveSchedule("nightly"));
     assertThat(gone.schedules()).isEmpty();
   }
 
   /** Rule S1: all schedules together must fit into one reply. */
   @Test
   void aFullCatalogAcceptsNoMoreSchedules() {
-    CatalogState state = Catalogs.EMPTY;
+    CatalogState state = CatalogFixtures.EMPTY;
     for (int i = 0; i < 100; i++) {
       ScheduleRecord one = schedule("s" + i, 0, false);
       ScheduleRecord large =

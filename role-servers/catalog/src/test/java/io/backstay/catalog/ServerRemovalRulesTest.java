@@ -1,9 +1,9 @@
 package io.backstay.catalog;
 
-import static io.backstay.catalog.Catalogs.after;
-import static io.backstay.catalog.Catalogs.decide;
-import static io.backstay.catalog.Catalogs.schedule;
-import static io.backstay.catalog.Catalogs.withVolume;
+import static io.backstay.catalog.CatalogFixtures.decide;
+import static io.backstay.catalog.CatalogFixtures.schedule;
+import static io.backstay.catalog.CatalogFixtures.stateAfter;
+import static io.backstay.catalog.CatalogFixtures.stateWithVolume;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorInfo;
@@ -16,10 +16,11 @@ import org.junit.jupiter.api.Test;
 /** Servers leave the group (rule R9). */
 class ServerRemovalRulesTest {
   private static final CatalogState GROUP =
-      with(with(withVolume("vol0"), "a0", Role.ARCHIVE), "a1", Role.ARCHIVE);
+      with(with(stateWithVolume("vol0"), "a0", Role.ARCHIVE), "a1", Role.ARCHIVE);
 
   private static CatalogState with(CatalogState state, String name, Role role) {
-    return after(state, new Command.WriteServer(new ServerRecord(name, role, "n0", "h:1", ""), 0));
+    return stateAfter(
+        state, new Command.WriteServer(new ServerRecord(name, role, "n0", "h:1", ""), 0));
   }
 
   private static ErrorInfo refused(CatalogState state, String name) {
@@ -37,7 +38,8 @@ class ServerRemovalRulesTest {
 
   @Test
   void aServerThatAScheduleNamesIsNotRemoved() {
-    CatalogState state = after(GROUP, new Command.WriteSchedule(schedule("nightly", 0, false)));
+    CatalogState state =
+        stateAfter(GROUP, new Command.WriteSchedule(schedule("nightly", 0, false)));
     ErrorInfo error = refused(state, "a1");
     assertThat(error.next()).isEqualTo("backstay schedule remove nightly");
   }
@@ -47,9 +49,10 @@ class ServerRemovalRulesTest {
   void aHostAndItsServersAreRemovedAtomically() {
     ServerRecord proxy = new ServerRecord("p2", Role.PROXY, "h2", "h:2", "");
     ServerRecord archive = new ServerRecord("a2", Role.ARCHIVE, "h2", "h:3", "");
-    CatalogState one = after(GROUP, new Command.WriteServer(archive, 0));
-    assertThat(after(one, new Command.RemoveHost("h2")).servers()).containsOnlyKeys("a0", "a1");
-    CatalogState both = after(one, new Command.WriteServer(proxy, 0));
+    CatalogState one = stateAfter(GROUP, new Command.WriteServer(archive, 0));
+    assertThat(stateAfter(one, new Command.RemoveHost("h2")).servers())
+        .containsOnlyKeys("a0", "a1");
+    CatalogState both = stateAfter(one, new Command.WriteServer(proxy, 0));
     var decision = decide(both, new Command.RemoveHost("h2"));
     assertThat(((Reply.Refused) decision.reply()).error().found())
         .isEqualTo("it is the only proxy");
@@ -58,7 +61,7 @@ class ServerRemovalRulesTest {
 
   @Test
   void theLastServerOfARoleIsNotRemoved() {
-    CatalogState gone = after(GROUP, new Command.RemoveServer("a1"));
+    CatalogState gone = stateAfter(GROUP, new Command.RemoveServer("a1"));
     assertThat(gone.servers()).containsOnlyKeys("a0");
     assertThat(decide(gone, new Command.RemoveServer("a1")).changes()).as("again").isEmpty();
     CatalogState proxy = with(GROUP, "p7", Role.PROXY);

@@ -6,7 +6,7 @@ import io.backstay.model.ActiveHost;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeInfo;
@@ -31,16 +31,16 @@ class TemporalFailoverTest {
                   Stream.of(server("c", Role.CATALOG, host), server("w", Role.WORKER, host)))
               .toList(),
           Optional.of(
-              NodeList.of("g", Nodes.node("c0"))
-                  .nextVersion(3, "c0", NODES.stream().map(Nodes::node).toList())),
+              NodeList.of("g", CatalogCluster.node("c0"))
+                  .nextVersion(3, "c0", NODES.stream().map(CatalogCluster::node).toList())),
           Optional.of(ACTIVE));
 
   private volatile boolean isTemporalUp = true;
 
-  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
 
   private Set<String> fullHosts = Set.of();
-  private final PeerMonitor peers = new PeerMonitor("c0", new Site(), time);
+  private final PeerMonitor peers = new PeerMonitor("c0", new LeaderContext(), time);
   private final TemporalFailover watch = new TemporalFailover(peers, time);
 
   @Test
@@ -94,7 +94,7 @@ class TemporalFailoverTest {
     return new ServerRecord(letter + host, role, "h" + host, "h%d:1".formatted(host), "");
   }
 
-  private final class Site extends TestSite {
+  private final class LeaderContext extends FakeNodeContext {
     @Override
     public Membership membership() {
       return group;

@@ -94,7 +94,7 @@ public final class MirroredFile<T> {
   /** A disk read error does not count as damage, because a retry may succeed. */
   private static <T> void throwFailure(ReadResult<T> first, ReadResult<T> copy) throws IOException {
     List<IOException> failures =
-        List.of(first, copy).stream().flatMap(one -> one.failure().stream()).toList();
+        List.of(first, copy).stream().flatMap(result -> result.failure().stream()).toList();
     for (IOException failure : failures)
       if (!(failure instanceof DamagedMetadataException)) throw failure;
     if (!failures.isEmpty()) throw failures.getFirst();

@@ -79,9 +79,9 @@ final class NettyListener implements Network.Listener {
       String member = channel.peer().name();
       Optional<NettyChannel> excess = members.add(member, channel);
       socket.closeFuture().addListener(gone -> members.remove(member, channel));
-      excess.ifPresent(one ->
+      excess.ifPresent(nettyChannel ->
           close(
-              one,
+              nettyChannel,
               "this peer has the most connections, and the total exceeds %d"
                   .formatted(limits.connectionsMax())));
       if (excess.filter(channel::equals).isPresent() || tryAdmit(channel)) return;

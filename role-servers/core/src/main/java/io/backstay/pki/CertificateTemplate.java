@@ -114,7 +114,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   CertificateTemplate withHosts(List<String> hosts) throws IOException {
     Extension old =
         extensions.stream()
-            .filter(one -> one.getExtnId().equals(Extension.subjectAlternativeName))
+            .filter(extension -> extension.getExtnId().equals(Extension.subjectAlternativeName))
             .findFirst()
             .orElseThrow(() -> new IOException(subject + " has no subject alternative names"));
     Set<GeneralName> names =

@@ -237,7 +237,7 @@ final class CatalogCache {
   }
 
   private void requireNewer(CatalogVersion offered) throws BackstayException {
-    Optional<CatalogVersion> lacking = knownMark().filter(mine -> !offered.includes(mine));
+    Optional<CatalogVersion> lacking = knownMark().filter(version -> !offered.includes(version));
     divergedMark = lacking.map(_ -> offered);
     if (lacking.isEmpty()) return;
     throw new BackstayException(
@@ -258,13 +258,13 @@ final class CatalogCache {
     Map<String, VolumeRecord> volumes = new HashMap<>();
     Map<String, SignedContent> signed = new HashMap<>();
     Map<SignedContent, VolumeRecord> trusted = new HashMap<>();
-    for (SignedContent protection : given.volumeRecords()) {
+    for (SignedContent signedRecord : given.volumeRecords()) {
       try {
-        VolumeRecord known = checked.get(protection);
-        VolumeRecord record = known != null ? known : records.verify(protection);
-        trusted.put(protection, record);
+        VolumeRecord known = checked.get(signedRecord);
+        VolumeRecord record = known != null ? known : records.verify(signedRecord);
+        trusted.put(signedRecord, record);
         volumes.put(record.volume(), record);
-        signed.put(record.volume(), protection);
+        signed.put(record.volume(), signedRecord);
       } catch (BackstayException e) {
         throw new IOException(
             "a catalog record cannot be trusted: %s: %s"
@@ -303,7 +303,7 @@ final class CatalogCache {
     boolean same = knownMark().equals(Optional.of(view.version()));
     // Connections remember the history in which they were opened.
     if (knownMark()
-        .filter(mine -> !mine.history().id().equals(view.version().history().id()))
+        .filter(version -> !version.history().id().equals(view.version().history().id()))
         .isPresent()) connections.closeIdle();
     cachedView = Optional.of(view);
     held = Optional.of(copy.records());

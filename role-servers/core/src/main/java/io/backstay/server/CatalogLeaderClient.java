@@ -155,7 +155,7 @@ final class CatalogLeaderClient {
 
     record Failed(String reason) implements Outcome {}
 
-    record Rejected(BackstayException refusal) implements Outcome {}
+    record Rejected(BackstayException rejection) implements Outcome {}
   }
 
   /** One request to one node. */
@@ -251,26 +251,29 @@ final class CatalogLeaderClient {
     private boolean isHopeless() {
       if (isLeaderExpected() || !attempts.keySet().containsAll(addresses)) return false;
       return attempts.values().stream()
-          .noneMatch(one ->
-              one.isPending() && (hints().isEmpty() || !isOlder(one.startNanos, SILENCE_MAX)));
+          .noneMatch(attempt ->
+              attempt.isPending()
+                  && (hints().isEmpty() || !isOlder(attempt.startNanos, SILENCE_MAX)));
     }
 
     /** The nodes to ask now. */
     private List<String> dueAddresses() {
       boolean isWaiting =
           attempts.values().stream()
-              .anyMatch(one -> one.isPending() && !isOlder(one.startNanos, NEXT_NODE_DELAY));
+              .anyMatch(
+                  attempt -> attempt.isPending() && !isOlder(attempt.startNanos, NEXT_NODE_DELAY));
       Stream<String> named = hints().stream().flatMap(hint -> hint.leader().stream());
       Stream<String> next =
           Stream.concat(named, addresses.stream())
-              .filter(one -> !attempts.containsKey(one))
+              .filter(address -> !attempts.containsKey(address))
               .limit(isWaiting ? 0 : 1);
       Stream<String> again =
           attempts.keySet().stream()
-              .filter(one -> isLeaderExpected() && !attempts.get(one).isPending())
-              .filter(one -> isOlder(attempts.get(one).startNanos, RETRY_DELAY))
+              .filter(address -> isLeaderExpected() && !attempts.get(address).isPending())
+              .filter(address -> isOlder(attempts.get(address).startNanos, RETRY_DELAY))
               // An answer may have arrived since the last look.
-              .filter(one -> attempts.get(one).reply().filter(LeaderSearch::isFinal).isEmpty());
+              .filter(
+                  address -> attempts.get(address).reply().filter(LeaderSearch::isFinal).isEmpty());
       return Stream.concat(next, again).toList();
     }
 
@@ -307,15 +310,15 @@ final class CatalogLeaderClient {
       List<String> reasons = new ArrayList<>();
       for (Map.Entry<String, Attempt> attempt : attempts.entrySet()) {
         Optional<Reply> reply =
-            attempt.getValue().reply().filter(one -> !(one instanceof Reply.NotLeader));
+            attempt.getValue().reply().filter(received -> !(received instanceof Reply.NotLeader));
         if (reply.isPresent()) return reply.get();
         Outcome outcome = attempt.getValue().outcome.orElse(null);
-        if (outcome instanceof Outcome.Rejected(BackstayException refusal) && hints().isEmpty())
-          throw refusal;
+        if (outcome instanceof Outcome.Rejected(BackstayException rejection) && hints().isEmpty())
+          throw rejection;
         String reason =
             switch (outcome) {
               case Outcome.Failed failed -> failed.reason();
-              case Outcome.Rejected rejected -> rejected.refusal().error().message();
+              case Outcome.Rejected rejected -> rejected.rejection().error().message();
               case Outcome.Answered _ -> "not the leader";
               case null ->
                   attempt.getValue().leaderHint().isPresent() ? "not the leader" : "no answer";

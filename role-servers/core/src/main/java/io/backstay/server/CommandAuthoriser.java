@@ -62,7 +62,8 @@ public record CommandAuthoriser(
   /** Keeps a compromised gateway from exploring the host's file system. */
   private void requireSource(String path)
       throws BackstayException, IOException, InterruptedException {
-    if (servers.catalog().volumes().values().stream().noneMatch(one -> one.device().equals(path)))
+    if (servers.catalog().volumes().values().stream()
+        .noneMatch(record -> record.device().equals(path)))
       throw new BackstayException(
           ErrorCode.NOT_AUTHORISED, "a gateway may examine only the source of a volume");
   }

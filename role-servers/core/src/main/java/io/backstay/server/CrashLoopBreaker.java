@@ -93,9 +93,9 @@ public final class CrashLoopBreaker {
   public TrackedWork trackNew(String id, StabilityInfo.ResumedWork work, long position) {
     try (var _ = lock.acquire()) {
       if (records.remove(id) != null) publish(); // left by an earlier run of this operation
-      TrackedWork one = new TrackedWork(id, work, new CrashRecord(1, position), 0);
-      tracked.put(id, one);
-      return one;
+      TrackedWork trackedWork = new TrackedWork(id, work, new CrashRecord(1, position), 0);
+      tracked.put(id, trackedWork);
+      return trackedWork;
     }
   }
 
@@ -110,10 +110,10 @@ public final class CrashLoopBreaker {
       if (record == null) record = new CrashRecord(1, position);
       else if (position > record.position())
         record = new CrashRecord(Math.min(1, record.deaths()), position);
-      TrackedWork one = new TrackedWork(id, work, record, record.deaths());
-      if (one.isSuspect()) one.delay();
-      tracked.put(id, one);
-      return one;
+      TrackedWork trackedWork = new TrackedWork(id, work, record, record.deaths());
+      if (trackedWork.isSuspect()) trackedWork.delay();
+      tracked.put(id, trackedWork);
+      return trackedWork;
     }
   }
 
@@ -127,7 +127,7 @@ public final class CrashLoopBreaker {
   /** Resets all crash counts, because the process is about to stop cleanly. */
   public void stop() {
     try (var _ = lock.acquire()) {
-      tracked.forEach((id, one) -> records.put(id, new CrashRecord(0, one.record.position())));
+      tracked.forEach((id, work) -> records.put(id, new CrashRecord(0, work.record.position())));
       if (!tracked.isEmpty()) publish();
       stopped = true;
     }
@@ -135,7 +135,7 @@ public final class CrashLoopBreaker {
 
   /** The work that is waiting for its delay or its turn. */
   public List<StabilityInfo.DelayedWork> delayedWork() {
-    return tracked.values().stream().flatMap(one -> one.waiting.stream()).toList();
+    return tracked.values().stream().flatMap(work -> work.waiting.stream()).toList();
   }
 
   static Duration delay(int crashes) {
@@ -219,10 +219,10 @@ public final class CrashLoopBreaker {
                   Duration.ofNanos(left)));
         }
         return turn.filter(
-                one -> one != this && env.nanoTime() - turnSinceNanos < TURN_MAX.toNanos())
-            .map(one ->
+                work -> work != this && env.nanoTime() - turnSinceNanos < TURN_MAX.toNanos())
+            .map(work ->
                 new RunDelay(
-                    "%s; %s is tried first".formatted(reason, one.work.description()),
+                    "%s; %s is tried first".formatted(reason, work.work.description()),
                     POLL_INTERVAL));
       }
     }
@@ -252,7 +252,7 @@ public final class CrashLoopBreaker {
     /** Called when an attempt has finished without a crash, so that other work can run. */
     public void endAttempt() {
       try (var _ = lock.acquire()) {
-        turn = turn.filter(one -> one != this);
+        turn = turn.filter(work -> work != this);
       }
     }
 

@@ -107,14 +107,14 @@ public final class HeartbeatSender {
       throws InterruptedException, BackstayException {
     List<ServerRecord> asked = recipients.get();
     if (asked.isEmpty()) return false;
-    Queue<BackstayException> refusals = new ConcurrentLinkedQueue<>();
+    Queue<BackstayException> rejections = new ConcurrentLinkedQueue<>();
     List<Runnable> heartbeats =
-        asked.stream().<Runnable>map(other -> () -> sendTo(other, heartbeat, refusals)).toList();
+        asked.stream().<Runnable>map(other -> () -> sendTo(other, heartbeat, rejections)).toList();
     env.forkAll("heartbeat", heartbeats).await(REPLY_TIMEOUT);
     boolean isSuspected = false;
-    for (BackstayException refusal : refusals) {
-      if (refusal.error().code() == ErrorCode.ALREADY_RUNNING) throw refusal;
-      isSuspected |= refusal.error().code() == ErrorCode.STARTING;
+    for (BackstayException rejection : rejections) {
+      if (rejection.error().code() == ErrorCode.ALREADY_RUNNING) throw rejection;
+      isSuspected |= rejection.error().code() == ErrorCode.STARTING;
     }
     return isSuspected;
   }
@@ -127,10 +127,11 @@ public final class HeartbeatSender {
 
   /** Ignores unrelated refusals. */
   private void sendTo(
-      ServerRecord other, Command.HostHeartbeat heartbeat, Queue<BackstayException> refusals) {
+      ServerRecord other, Command.HostHeartbeat heartbeat, Queue<BackstayException> rejections) {
     try {
       if (servers.call(other, heartbeat) instanceof Reply.DuplicateServer lives
-          && isAhead(lives.proof(), heartbeat)) refusals.add(new BackstayException(lives.error()));
+          && isAhead(lives.proof(), heartbeat))
+        rejections.add(new BackstayException(lives.error()));
     } catch (BackstayException | UnreachableException e) {
       LOG.debug("no response from {}: {}", other.name(), e.getMessage());
     } catch (InterruptedException e) {

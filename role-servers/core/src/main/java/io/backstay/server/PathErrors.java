@@ -25,9 +25,9 @@ public final class PathErrors {
    */
   public static IOException throwIfPermanent(IOException e, String attempted)
       throws BackstayException {
-    Optional<ErrorInfo> refusal = permanentError(e);
-    if (refusal.isEmpty()) return e;
-    throw new BackstayException(refusal.get().attempted(attempted));
+    Optional<ErrorInfo> error = permanentError(e);
+    if (error.isEmpty()) return e;
+    throw new BackstayException(error.get().attempted(attempted));
   }
 
   private static Optional<ErrorInfo> permanentError(IOException e) {

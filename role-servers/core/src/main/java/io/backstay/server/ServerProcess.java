@@ -254,8 +254,9 @@ public final class ServerProcess implements AutoCloseable {
 
   private int countCrashes() {
     return crashes.get().stream()
-        .filter(each ->
-            each.server().equals(config.name()) && each.cause() != CrashSeries.Cause.FAILED_START)
+        .filter(series ->
+            series.server().equals(config.name())
+                && series.cause() != CrashSeries.Cause.FAILED_START)
         .mapToInt(CrashSeries::count)
         .sum();
   }

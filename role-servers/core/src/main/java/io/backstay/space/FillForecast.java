@@ -64,7 +64,7 @@ public final class FillForecast {
     Sample last = samples.getLast();
     Sample first =
         samples.stream()
-            .filter(one -> last.nanos - one.nanos <= window.toNanos())
+            .filter(sample -> last.nanos - sample.nanos <= window.toNanos())
             .findFirst()
             .orElse(last);
     long nanos = last.nanos - first.nanos;

@@ -118,7 +118,9 @@ public final class ImageSender {
       }
     } else {
       sendData(
-          channel, data.withoutBlocks(digest.map(one -> one.matchingBlockMask(data)).orElse(0)));
+          channel,
+          data.withoutBlocks(
+              digest.map(rangeDigest -> rangeDigest.matchingBlockMask(data)).orElse(0)));
     }
   }
 

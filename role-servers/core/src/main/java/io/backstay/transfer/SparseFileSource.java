@@ -23,16 +23,16 @@ public record SparseFileSource(BlockDevice device) implements RangeSource {
 
   @Override
   public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
-    boolean isKept = false;
+    boolean isBufferRetained = false;
     try {
       ByteBuffer bytes =
           lease.buffer().clear().limit((int) Math.min(RANGE_BYTES, sizeBytes() - offset));
       device.read(offset, bytes);
       ImageRange range = ImageRange.of(offset, bytes.flip(), lease);
-      isKept = range instanceof ImageRange.Chunk;
+      isBufferRetained = range instanceof ImageRange.Chunk;
       return range;
     } finally {
-      if (!isKept) lease.close();
+      if (!isBufferRetained) lease.close();
     }
   }
 }

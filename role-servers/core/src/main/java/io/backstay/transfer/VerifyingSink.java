@@ -57,9 +57,9 @@ public final class VerifyingSink implements RangeSink {
   @Override
   public void makeDurable(long upTo) throws IOException {
     device.flush();
-    for (Map.Entry<Long, WrittenRange> one : written.headMap(upTo).entrySet()) {
-      long offset = one.getKey();
-      WrittenRange range = one.getValue();
+    for (Map.Entry<Long, WrittenRange> entry : written.headMap(upTo).entrySet()) {
+      long offset = entry.getKey();
+      WrittenRange range = entry.getValue();
       if (range.dataBlocks == 0) requireZeroes(offset, range.end);
       else requireSame(offset, range);
       written.remove(offset);

@@ -33,7 +33,8 @@ final class ReportSelector {
     return switch (filter) {
       case NEWEST -> all;
       case RUNNING -> all.filter(OperationReport::isRunning);
-      case DRILLS -> all.filter(one -> one.result().orElse(null) instanceof WorkResult.Drilled);
+      case DRILLS ->
+          all.filter(report -> report.result().orElse(null) instanceof WorkResult.Drilled);
       case LAST_PROOFS ->
           all
               .filter(OperationReport::isSuccessfulVerification)

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;

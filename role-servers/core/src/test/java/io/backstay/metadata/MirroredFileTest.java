@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.seam.Directory;
 import io.backstay.twin.FileDamage;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,7 +33,7 @@ class MirroredFileTest {
   @EnumSource(FileDamage.class)
   void eitherCopySurvivesAnyDamageToTheOther(FileDamage damage) throws IOException {
     for (String name : new String[] {"metadata", "metadata-copy"}) {
-      damage.on(directory, name);
+      damage.applyTo(directory, name);
       assertThat(file.load()).contains(NEWEST);
       assertBothAreWhole();
     }
@@ -48,8 +47,8 @@ class MirroredFileTest {
 
   @Test
   void twoDamagedCopiesCountAsLostAndKeepTheirBytes() throws IOException {
-    FileDamage.ONE_BIT.on(directory, "metadata");
-    FileDamage.HALF.on(directory, "metadata-copy");
+    FileDamage.ONE_BIT.applyTo(directory, "metadata");
+    FileDamage.HALF.applyTo(directory, "metadata-copy");
     assertThat(file.load()).isEmpty();
     assertThat(directory.list()).containsExactly("metadata-copy.damaged", "metadata.damaged");
     assertThat(file.load()).isEmpty();

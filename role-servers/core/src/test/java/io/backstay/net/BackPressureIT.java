@@ -29,12 +29,12 @@ class BackPressureIT {
   private static final int FRAMES = 96;
 
   @TempDir private Path directory;
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private NettyNetwork storage;
 
   @BeforeEach
   void makeTheGroup() throws Exception {
-    group = new CertifiedGroup("home", directory);
+    group = new TlsGroupFixture("home", directory);
     storage = group.network("s0", Role.STORAGE);
   }
 
@@ -46,8 +46,8 @@ class BackPressureIT {
   @Test
   void aReceiverThatReadsNothingBlocksTheSender() throws Exception {
     NettyNetwork archive = group.network("a0", Role.ARCHIVE);
-    CertifiedGroup.Pair pair =
-        CertifiedGroup.Pair.connect(storage, archive.listen(CertifiedGroup.ANY_PORT));
+    TlsGroupFixture.ChannelPair pair =
+        TlsGroupFixture.ChannelPair.connect(storage, archive.listen(TlsGroupFixture.ANY_PORT));
     Flood flood = new Flood(pair);
     flood.awaitBlocked();
 
@@ -78,11 +78,11 @@ class BackPressureIT {
             2L << 20,
             budget * (long) FRAME_BYTES);
     NettyNetwork archive = group.network(group.credentials("a0", Role.ARCHIVE), narrow);
-    var listener = archive.listen(CertifiedGroup.ANY_PORT);
+    var listener = archive.listen(TlsGroupFixture.ANY_PORT);
     List<Flood> floods = new ArrayList<>();
     List<CompletableFuture<Integer>> takers = new ArrayList<>();
     for (int i = 0; i < connections; i++) {
-      CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+      TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
       floods.add(new Flood(pair));
       takers.add(takeAll(pair.server(), archive));
     }
@@ -101,10 +101,10 @@ class BackPressureIT {
   @Timeout(30)
   void unreadConnectionsDoNotBlockAnActiveOne() throws Exception {
     NettyNetwork proxy = group.network("p0", Role.PROXY);
-    var listener = proxy.listen(CertifiedGroup.ANY_PORT);
+    var listener = proxy.listen(TlsGroupFixture.ANY_PORT);
     for (int i = 0; i < 8; i++)
-      new Flood(CertifiedGroup.Pair.connect(storage, listener)).awaitBlocked();
-    CertifiedGroup.Pair read = CertifiedGroup.Pair.connect(storage, listener);
+      new Flood(TlsGroupFixture.ChannelPair.connect(storage, listener)).awaitBlocked();
+    TlsGroupFixture.ChannelPair read = TlsGroupFixture.ChannelPair.connect(storage, listener);
     Flood flood = new Flood(read);
 
     for (int i = 0; i < FRAMES; i++) read.server().receive().payload().close();
@@ -141,7 +141,7 @@ class BackPressureIT {
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final Thread thread;
 
-    Flood(CertifiedGroup.Pair pair) {
+    Flood(TlsGroupFixture.ChannelPair pair) {
       ByteBuffer content = ByteBuffer.allocateDirect(FRAME_BYTES);
       thread =
           Env.system()

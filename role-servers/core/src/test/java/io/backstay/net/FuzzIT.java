@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.seam.Env;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -43,15 +43,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 @Tag("campaign")
 class FuzzIT {
-  private static final int CONNECTIONS = Sample.isSoak() ? 4_000 : 300;
+  private static final int CONNECTIONS = CaseSampler.isSoak() ? 4_000 : 300;
   private static final int GOOD_FRAMES_MAX = 14;
   private static final int PAYLOAD_BYTES_MAX = 200_000;
 
   @TempDir private Path directory;
-  private final long seed = Sample.seed();
+  private final long seed = CaseSampler.seed();
   private final Random random = new Random(seed);
   private ResourceLeakDetector.Level level;
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private NettyNetwork archive;
   private Network.Listener listener;
   private SSLContext member;
@@ -61,9 +61,9 @@ class FuzzIT {
   void makeTheGroup() throws Exception {
     level = ResourceLeakDetector.getLevel();
     ResourceLeakDetector.setLevel(ResourceLeakDetector.Level.PARANOID);
-    group = new CertifiedGroup("home", directory);
+    group = new TlsGroupFixture("home", directory);
     archive = group.network("a0", Role.ARCHIVE);
-    listener = archive.listen(CertifiedGroup.ANY_PORT);
+    listener = archive.listen(TlsGroupFixture.ANY_PORT);
     member = tlsOf(group.credentials("s1", Role.STORAGE));
     Env.system().fork("accept", this::serveEverybody);
     healthy = new HealthyConnection(group.network("s0", Role.STORAGE).connect(listener.address()));

@@ -14,11 +14,11 @@ import org.junit.jupiter.api.io.TempDir;
 class NettyChannelIT extends ChannelContract {
   @TempDir private Path directory;
   private final Map<Peer, NettyNetwork> networks = new HashMap<>();
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
 
   @Override
   protected Network network(Peer identity) throws IOException {
-    if (group == null) group = new CertifiedGroup(identity.group(), directory);
+    if (group == null) group = new TlsGroupFixture(identity.group(), directory);
     if (!networks.containsKey(identity)) {
       networks.put(identity, group.network(identity.name(), identity.role()));
     }

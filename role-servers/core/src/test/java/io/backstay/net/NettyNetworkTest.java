@@ -31,17 +31,17 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class NettyNetworkTest {
   @TempDir private Path directory;
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private NettyNetwork storage;
   private NettyNetwork archive;
   private Network.Listener listener;
 
   @BeforeEach
   void makeTheGroup() throws Exception {
-    group = new CertifiedGroup("home", directory);
+    group = new TlsGroupFixture("home", directory);
     storage = group.network("s0", Role.STORAGE);
     archive = group.network("a0", Role.ARCHIVE);
-    listener = archive.listen(CertifiedGroup.ANY_PORT);
+    listener = archive.listen(TlsGroupFixture.ANY_PORT);
   }
 
   @AfterEach
@@ -51,14 +51,14 @@ class NettyNetworkTest {
 
   @Test
   void bothSidesKnowWhoTheOtherIs() throws Exception {
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     assertThat(pair.client().peer()).isEqualTo(new Peer("home", "a0", Role.ARCHIVE));
     assertThat(pair.server().peer()).isEqualTo(new Peer("home", "s0", Role.STORAGE));
   }
 
   @Test
   void framesArriveInOrderWithTheirPayloads() throws Exception {
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     byte[] content = new byte[3 * 1024 * 1024 + 7];
     new Random(1).nextBytes(content);
 
@@ -80,7 +80,7 @@ class NettyNetworkTest {
 
   @Test
   void aSentPayloadIsClosedOnceItIsTransmittedOrLost() throws Exception {
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     CompletableFuture<Void> closed = new CompletableFuture<>();
     ByteBuffer bytes = ByteBuffer.allocateDirect(1 << 20);
     pair.client()
@@ -104,8 +104,8 @@ class NettyNetworkTest {
     NetworkLimits oneAtATime =
         new NetworkLimits(Duration.ofSeconds(5), Duration.ofSeconds(24), 8, 8, 1, 1 << 20, 1);
     NettyNetwork narrow = group.network(group.credentials("a1", Role.ARCHIVE), oneAtATime);
-    CertifiedGroup.Pair pair =
-        CertifiedGroup.Pair.connect(storage, narrow.listen(CertifiedGroup.ANY_PORT));
+    TlsGroupFixture.ChannelPair pair =
+        TlsGroupFixture.ChannelPair.connect(storage, narrow.listen(TlsGroupFixture.ANY_PORT));
     CountDownLatch left = new CountDownLatch(6);
     for (int i = 0; i < 6; i++) {
       ByteBuffer content = ByteBuffer.allocateDirect(70_000);
@@ -126,7 +126,7 @@ class NettyNetworkTest {
 
   @Test
   void closingWakesWaitersOnBothSides() throws Exception {
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     CompletableFuture<Throwable> here = failureOf(pair.client());
     CompletableFuture<Throwable> there = failureOf(pair.server());
 
@@ -161,7 +161,7 @@ class NettyNetworkTest {
 
   @Test
   void anInterruptedReceiverLeavesTheChannelOpen() throws Exception {
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     CompletableFuture<Throwable> failure = new CompletableFuture<>();
     Thread waiting =
         Env.system()
@@ -189,10 +189,10 @@ class NettyNetworkTest {
     NettyNetwork quick = group.network(group.credentials("a1", Role.ARCHIVE), impatient);
     // The storage sends its keep-alive frames too rarely for the archive.
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net");
-        Network.Listener quickly = quick.listen(CertifiedGroup.ANY_PORT)) {
-      CertifiedGroup.Pair silent = CertifiedGroup.Pair.connect(storage, quickly);
+        Network.Listener quickly = quick.listen(TlsGroupFixture.ANY_PORT)) {
+      TlsGroupFixture.ChannelPair silent = TlsGroupFixture.ChannelPair.connect(storage, quickly);
       NettyNetwork lively = group.network(group.credentials("s1", Role.STORAGE), impatient);
-      CertifiedGroup.Pair living = CertifiedGroup.Pair.connect(lively, quickly);
+      TlsGroupFixture.ChannelPair living = TlsGroupFixture.ChannelPair.connect(lively, quickly);
 
       assertThatThrownBy(() -> silent.server().receive())
           .isInstanceOf(ChannelClosedException.class)
@@ -211,8 +211,8 @@ class NettyNetworkTest {
     NettyNetwork near = group.network(group.credentials("s1", Role.STORAGE), impatient);
     NettyNetwork far = group.network(group.credentials("a1", Role.ARCHIVE), impatient);
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net");
-        Network.Listener behind = far.listen(CertifiedGroup.ANY_PORT);
-        HaltingWire wire = new HaltingWire(behind.address())) {
+        Network.Listener behind = far.listen(TlsGroupFixture.ANY_PORT);
+        BlackholeRelay wire = new BlackholeRelay(behind.address())) {
       Channel sender = near.connect(wire.address());
       Channel receiver = behind.accept();
       sender.send(numbered(1));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.net.PayloadAllocator.Lease;
 import io.backstay.net.PayloadAllocator.Priority;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -54,7 +54,7 @@ class PayloadAllocatorTest {
 
   @Test
   void buffersNeverOverlapInAnySequenceOfAllocationsAndReleases() {
-    long seed = Sample.seed();
+    long seed = CaseSampler.seed();
     Random random = new Random(seed);
     List<Lease> held = new ArrayList<>();
     for (int i = 0; i < 20_000; i++) {

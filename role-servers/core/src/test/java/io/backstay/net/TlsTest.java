@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.pki.NbdClientTlsFiles;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Message;
@@ -38,16 +38,16 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class TlsTest {
   @TempDir private Path directory;
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private Network.Listener listener;
   private NettyNetwork archive;
   private LoggedWarnings log;
 
   @BeforeEach
   void makeTheGroup() throws Exception {
-    group = new CertifiedGroup("home", directory.resolve("home"));
+    group = new TlsGroupFixture("home", directory.resolve("home"));
     archive = group.network("a0", Role.ARCHIVE);
-    listener = archive.listen(CertifiedGroup.ANY_PORT);
+    listener = archive.listen(TlsGroupFixture.ANY_PORT);
     log = new LoggedWarnings("io.backstay.net");
   }
 
@@ -67,9 +67,9 @@ class TlsTest {
 
   @Test
   void aCertificateOfAnotherCaIsRefusedByBothSides() throws Exception {
-    try (CertifiedGroup twin = new CertifiedGroup("home", directory.resolve("twin"))) {
-      NettyNetwork stranger = twin.network("s0", Role.STORAGE);
-      assertThatThrownBy(() -> stranger.connect(listener.address()))
+    try (TlsGroupFixture sameNameGroup = new TlsGroupFixture("home", directory.resolve("twin"))) {
+      NettyNetwork untrusted = sameNameGroup.network("s0", Role.STORAGE);
+      assertThatThrownBy(() -> untrusted.connect(listener.address()))
           .hasMessageContaining(listener.address())
           .hasMessageContaining("certificate was rejected");
     }
@@ -79,7 +79,7 @@ class TlsTest {
 
   @Test
   void aClientOfAnotherGroupThatTrustsUsIsRefused() throws Exception {
-    try (CertifiedGroup other = new CertifiedGroup("work", directory.resolve("work"))) {
+    try (TlsGroupFixture other = new TlsGroupFixture("work", directory.resolve("work"))) {
       TlsCredentials own = other.credentials("s0", Role.STORAGE);
       NettyNetwork gullible =
           other.network(
@@ -110,7 +110,7 @@ class TlsTest {
   void anExpiredCertificateIsRefused() throws Exception {
     Instant longAgo = Instant.now().minus(Duration.ofDays(400));
     CertificateAuthority then =
-        CertificateAuthority.open(directory.resolve("home"), "home", new FixedTime(longAgo));
+        CertificateAuthority.open(directory.resolve("home"), "home", new FixedClockEnv(longAgo));
     CertificateFiles expired = then.issue("s0", Role.STORAGE, directory);
     NettyNetwork late =
         group.network(
@@ -155,7 +155,7 @@ class TlsTest {
     group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
     TlsCredentials own = new TlsCredentials("home", files.certificate(), files.key(), files.ca());
     Network.Listener impostor =
-        group.network(own, NetworkLimits.DEFAULT).listen(CertifiedGroup.ANY_PORT);
+        group.network(own, NetworkLimits.DEFAULT).listen(TlsGroupFixture.ANY_PORT);
     NettyNetwork storage = group.network("s0", Role.STORAGE);
     assertThatThrownBy(() -> storage.connect(impostor.address()))
         .as("a process listens")
@@ -206,7 +206,7 @@ class TlsTest {
   void aRenewedCertificateIsUsedWithoutARestart() throws Exception {
     Instant lately = Instant.now().minus(Duration.ofDays(200));
     CertificateAuthority then =
-        CertificateAuthority.open(directory.resolve("home"), "home", new FixedTime(lately));
+        CertificateAuthority.open(directory.resolve("home"), "home", new FixedClockEnv(lately));
     CertificateFiles files = then.issue("s0", Role.STORAGE, directory);
     NettyNetwork storage =
         group.network(
@@ -218,7 +218,7 @@ class TlsTest {
     assertThat(group.ca().renewIfDue(files.certificate())).isTrue();
 
     assertThat(storage.certificate()).isNotEqualTo(old);
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     assertThat(pair.server().peer().name()).isEqualTo("s0");
   }
 
@@ -229,7 +229,7 @@ class TlsTest {
     Path torn = Files.writeString(directory.resolve("torn"), "-----BEGIN CERT");
     Files.move(torn, own.certificate(), StandardCopyOption.REPLACE_EXISTING);
 
-    CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
+    TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);
     assertThat(pair.server().peer().name()).isEqualTo("s0");
     assertThat(log.await(line -> line.contains("keeping the old ones")))
         .contains(own.certificate().toString());

@@ -34,12 +34,12 @@ class UnfinishedFramesIT {
 
   @TempDir private Path directory;
   private final List<Socket> open = new ArrayList<>();
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private SSLContext member;
 
   @BeforeEach
   void makeTheGroup() throws Exception {
-    group = new CertifiedGroup("home", directory);
+    group = new TlsGroupFixture("home", directory);
     member = FuzzIT.tlsOf(group.credentials("p0", Role.PROXY));
   }
 
@@ -55,7 +55,7 @@ class UnfinishedFramesIT {
             Duration.ofSeconds(5), silence, CONNECTIONS, 64, 8 << 20, 8 << 20, payloadBytes);
     return group
         .network(group.credentials("a0", Role.ARCHIVE), limits)
-        .listen(CertifiedGroup.ANY_PORT);
+        .listen(TlsGroupFixture.ANY_PORT);
   }
 
   /** Sends a frame without most of its payload. */
@@ -79,8 +79,8 @@ class UnfinishedFramesIT {
       begin(archive.address());
       archive.accept();
     }
-    CertifiedGroup.Pair pair =
-        CertifiedGroup.Pair.connect(group.network("s0", Role.STORAGE), archive);
+    TlsGroupFixture.ChannelPair pair =
+        TlsGroupFixture.ChannelPair.connect(group.network("s0", Role.STORAGE), archive);
     for (int i = 0; i < 8; i++) {
       pair.client()
           .send(
@@ -107,10 +107,10 @@ class UnfinishedFramesIT {
   void onePeerCannotExhaustTheConnections() throws Exception {
     Network.Listener archive = listen(Duration.ofSeconds(24), PAYLOAD_BYTES);
     NettyNetwork proxy = group.network("p0", Role.PROXY);
-    for (int i = 0; i < CONNECTIONS; i++) CertifiedGroup.Pair.connect(proxy, archive);
+    for (int i = 0; i < CONNECTIONS; i++) TlsGroupFixture.ChannelPair.connect(proxy, archive);
 
-    CertifiedGroup.Pair pair =
-        CertifiedGroup.Pair.connect(group.network("s0", Role.STORAGE), archive);
+    TlsGroupFixture.ChannelPair pair =
+        TlsGroupFixture.ChannelPair.connect(group.network("s0", Role.STORAGE), archive);
     pair.client().send(NettyNetworkTest.numbered(1));
     assertThat(pair.server().receive().message()).isEqualTo(new Message.ImageDurable(1));
   }
@@ -153,7 +153,7 @@ class UnfinishedFramesIT {
   }
 
   @Test
-  void aMemberAlwaysGetsOnePartAndIsToldWhenToRetry() {
+  void aMemberAlwaysGetsOneAllocationAndIsNotifiedWhenToRetry() {
     PeerMemoryQuota quota = new PeerMemoryQuota(10);
     AtomicInteger woken = new AtomicInteger();
     assertThat(quota.tryAcquire("p0", 20, woken::incrementAndGet)).isTrue();

@@ -144,7 +144,7 @@ class CertificateAuthorityIT {
   @Test
   void aCertificateOfAnotherCaIsNotRenewed(@TempDir Path elsewhere) throws IOException {
     CertificateFiles foreign =
-        CertificateAuthority.create(elsewhere, "home", new FixedTime(NOON))
+        CertificateAuthority.create(elsewhere, "home", new FixedClockEnv(NOON))
             .issue("a0", Role.ARCHIVE, elsewhere);
     assertThatThrownBy(() -> ca(NOON).renewIfDue(foreign.certificate()))
         .hasMessageContaining(foreign.certificate().toString())
@@ -206,7 +206,7 @@ class CertificateAuthorityIT {
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("backstay://home/client/db1");
     CertificateAuthority other =
-        CertificateAuthority.create(elsewhere, "home", new FixedTime(NOON));
+        CertificateAuthority.create(elsewhere, "home", new FixedClockEnv(NOON));
     assertThatThrownBy(() -> other.issueClient("db1", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("a different CA");
@@ -224,11 +224,11 @@ class CertificateAuthorityIT {
   }
 
   private CertificateAuthority ca(Instant now) throws IOException {
-    return CertificateAuthority.create(directory, "home", new FixedTime(now));
+    return CertificateAuthority.create(directory, "home", new FixedClockEnv(now));
   }
 
   private CertificateAuthority at(Instant now) throws IOException {
-    return CertificateAuthority.open(directory, "home", new FixedTime(now));
+    return CertificateAuthority.open(directory, "home", new FixedClockEnv(now));
   }
 
   /** Rule N11: a proxy's user could plant files there before the host's next server is added. */

@@ -7,8 +7,8 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.seam.Directory;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
@@ -20,7 +20,7 @@ class CatalogCopyTest {
     CatalogCopy copy =
         new CatalogCopy(
             Instant.parse("2026-11-21T12:00:00Z"),
-            Brief.catalogRecords(
+            RecordFixtures.catalogRecords(
                 new CatalogVersion(new GroupHistory("0000000a", List.of()), 5),
                 "g",
                 List.of(),

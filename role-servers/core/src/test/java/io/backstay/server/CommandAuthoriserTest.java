@@ -11,7 +11,7 @@ import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.FindLastWrites;
@@ -52,7 +52,7 @@ class CommandAuthoriserTest {
 
         @Override
         public CatalogView catalog() {
-          return Brief.catalogView(
+          return RecordFixtures.catalogView(
               new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
               "g",
               Instant.EPOCH,

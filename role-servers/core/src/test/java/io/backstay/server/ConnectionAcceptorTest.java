@@ -9,10 +9,10 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryWire;
+import io.backstay.twin.MemoryNetworkFabric;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
@@ -66,7 +66,7 @@ class ConnectionAcceptorTest {
           Optional.empty());
 
   private final Env env = Env.system();
-  private final MemoryWire wire = new MemoryWire(env);
+  private final MemoryNetworkFabric wire = new MemoryNetworkFabric(env);
   private final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   private final ScriptedRole role = new ScriptedRole();
   private ConnectionAcceptor connectionAcceptor;
@@ -87,7 +87,7 @@ class ConnectionAcceptorTest {
         case "away" -> throw new UnreachableException("a1 cannot be reached", null);
         case "large" -> new Reply.Refused(ErrorInfo.of(ErrorCode.HELD, "x".repeat(2_000_000)));
         case "labels" -> new Reply.Refused(ErrorInfo.of(ErrorCode.HELD, MDC.get("volume")));
-        default -> Brief.points(List.of());
+        default -> RecordFixtures.points(List.of());
       };
     }
 
@@ -177,7 +177,7 @@ class ConnectionAcceptorTest {
   @Test
   void oneConnectionCarriesManyRequests() throws Exception {
     for (int i = 0; i < 3; i++) {
-      assertThat(ask(new Command.ListPoints("vol0"))).isEqualTo(Brief.points(List.of()));
+      assertThat(ask(new Command.ListPoints("vol0"))).isEqualTo(RecordFixtures.points(List.of()));
     }
     assertThat(
             metrics.timer("backstay.commands", "command", "ListPoints", "outcome", "done").count())
@@ -191,17 +191,17 @@ class ConnectionAcceptorTest {
 
   @Test
   void anUnknownCommandIsAnsweredUnsupportedAndTheConnectionStaysOpenRuleK7() throws Exception {
-    assertThat(refusal(ask(new Command.Unknown()))).isEqualTo(ErrorCode.UNSUPPORTED);
+    assertThat(errorCode(ask(new Command.Unknown()))).isEqualTo(ErrorCode.UNSUPPORTED);
     assertThat(ask(new Command.ListVolumes())).isEqualTo(new Reply.Done());
   }
 
   @Test
   void aFailedRequestGetsAnErrorAndTheConnectionStaysOpen() throws Exception {
-    assertThat(refusal(ask(new Command.ListPoints("refused")))).isEqualTo(ErrorCode.HELD);
-    assertThat(refusal(ask(new Command.ListPoints("broken")))).isEqualTo(ErrorCode.SERVER_FAILED);
-    assertThat(refusal(ask(new Command.ListPoints("defect")))).isEqualTo(ErrorCode.SERVER_FAILED);
-    assertThat(refusal(ask(new Command.ListPoints("away")))).isEqualTo(ErrorCode.UNREACHABLE);
-    assertThat(refusal(ask(new Command.ListPoints("large")))).isEqualTo(ErrorCode.SERVER_FAILED);
+    assertThat(errorCode(ask(new Command.ListPoints("refused")))).isEqualTo(ErrorCode.HELD);
+    assertThat(errorCode(ask(new Command.ListPoints("broken")))).isEqualTo(ErrorCode.SERVER_FAILED);
+    assertThat(errorCode(ask(new Command.ListPoints("defect")))).isEqualTo(ErrorCode.SERVER_FAILED);
+    assertThat(errorCode(ask(new Command.ListPoints("away")))).isEqualTo(ErrorCode.UNREACHABLE);
+    assertThat(errorCode(ask(new Command.ListPoints("large")))).isEqualTo(ErrorCode.SERVER_FAILED);
     assertThat(ErrorCode.SERVER_FAILED.retryAdvice()).isEqualTo(ErrorCode.RetryAdvice.RETRY);
     assertThat(ask(new Command.ListPoints("vol0"))).isInstanceOf(Reply.Points.class);
   }
@@ -237,7 +237,7 @@ class ConnectionAcceptorTest {
                     Optional.empty())));
         assertThat(sender.receive().message()).isInstanceOf(Message.ImageResume.class);
         for (int i = 0; i < 500; i++) sender.send(Frame.of(new Message.ImageDurable(i)));
-        assertThat(refusal(((Message.Response) sender.receive().message()).reply()))
+        assertThat(errorCode(((Message.Response) sender.receive().message()).reply()))
             .isEqualTo(operation.equals("refused") ? ErrorCode.NO_SPACE : ErrorCode.SERVER_FAILED);
       }
     }
@@ -245,8 +245,8 @@ class ConnectionAcceptorTest {
 
   @Test
   void aRefusedPeerThatStaysConnectedIsClosedAfterFiveSeconds() throws Exception {
-    ManualTime manual = new ManualTime(Instant.EPOCH, 1);
-    try (ConnectionAcceptor patient =
+    ManualEnv manual = new ManualEnv(Instant.EPOCH, 1);
+    try (ConnectionAcceptor manualAcceptor =
         new ConnectionAcceptor(
             new MemoryNetwork(wire, new Peer("g", "a1", Role.ARCHIVE)).listen("a1:1"),
             new HelloHandshake("g", "a1", "test", manual),
@@ -254,13 +254,13 @@ class ConnectionAcceptorTest {
             () -> INFO,
             metrics,
             manual)) {
-      patient.start();
+      manualAcceptor.start();
       GroupDialer dialer =
           new GroupDialer(
               new MemoryNetwork(wire, WORKER), new HelloHandshake("g", "w0", "test", env));
       try (Channel sender = dialer.dial("a1", "a1:1")) {
         sender.send(Frame.of(new Message.ImageDurable(1)));
-        assertThat(refusal(((Message.Response) sender.receive().message()).reply()))
+        assertThat(errorCode(((Message.Response) sender.receive().message()).reply()))
             .isEqualTo(ErrorCode.UNSUPPORTED);
         Thread clock = env.fork("clock", () -> advance(manual));
         assertThatThrownBy(sender::receive).isInstanceOf(ChannelClosedException.class);
@@ -270,7 +270,7 @@ class ConnectionAcceptorTest {
     }
   }
 
-  private static void advance(ManualTime manual) {
+  private static void advance(ManualEnv manual) {
     while (!Thread.currentThread().isInterrupted()) {
       manual.advance(Duration.ofSeconds(5));
       Thread.yield();
@@ -304,7 +304,7 @@ class ConnectionAcceptorTest {
         channel = dialer.dial("a1", "a1:1");
         assertThat(ask(new Command.DescribeServer())).isEqualTo(INFO);
         channel.send(Frame.of(sent));
-        assertThat(refusal(((Message.Response) channel.receive().message()).reply()))
+        assertThat(errorCode(((Message.Response) channel.receive().message()).reply()))
             .isEqualTo(ErrorCode.HISTORY_DIVERGED);
       }
     }
@@ -322,7 +322,7 @@ class ConnectionAcceptorTest {
     return ((Message.Response) channel.receive().message()).reply();
   }
 
-  private static ErrorCode refusal(Reply reply) {
+  private static ErrorCode errorCode(Reply reply) {
     return ((Reply.Refused) reply).error().code();
   }
 }

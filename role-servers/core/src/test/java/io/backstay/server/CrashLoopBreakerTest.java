@@ -33,7 +33,7 @@ class CrashLoopBreakerTest {
       };
 
   private void restart() {
-    disk.processDeath();
+    disk.killProcess();
     guard = new CrashLoopBreaker(disk.directory("/state"), env);
     guard.load();
   }

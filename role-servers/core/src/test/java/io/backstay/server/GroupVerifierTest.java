@@ -8,7 +8,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
 import io.backstay.model.SignedContent;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -18,18 +18,18 @@ import org.junit.jupiter.api.Test;
 
 /** An operator's signature is valid for exactly one purpose (rules U2, U3). */
 class GroupVerifierTest {
-  private final GroupKeys keys = new GroupKeys();
-  private final ManualTime time = new ManualTime(Instant.parse("2026-12-22T12:00:00Z"), 1);
+  private final FixedGroupKeys keys = new FixedGroupKeys();
+  private final ManualEnv time = new ManualEnv(Instant.parse("2026-12-22T12:00:00Z"), 1);
 
   private GroupVerifier at(String server, String node) {
-    return new GroupVerifier(keys.authority(), server, node, time);
+    return new GroupVerifier(keys.signatureVerifier(), server, node, time);
   }
 
   private SignedContent grant(Optional<String> server) {
-    return keys.operator()
+    return keys.operatorSigner()
         .sign(
             new Grant(
-                GroupKeys.GROUP,
+                FixedGroupKeys.GROUP,
                 "run1",
                 "delete-point",
                 "vol0",
@@ -64,14 +64,17 @@ class GroupVerifierTest {
   @Test
   void aPathPermissionIsForOneVolumeAndOneHost() throws Exception {
     SignedContent signed =
-        keys.operator()
-            .sign(new PathPermission(GroupKeys.GROUP, "vol0", List.of("n0:/srv/x", "n1:/srv/y")));
+        keys.operatorSigner()
+            .sign(
+                new PathPermission(
+                    FixedGroupKeys.GROUP, "vol0", List.of("n0:/srv/x", "n1:/srv/y")));
     at("s0", "n0").verifyPath(signed, "vol0", "/srv/x");
     assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol0", "/srv/y"));
     assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol1", "/srv/x"));
     assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol0", "/srv/x/../z"));
     SignedContent byCatalog =
-        keys.catalog().sign(new PathPermission(GroupKeys.GROUP, "vol0", List.of("n0:/srv/x")));
+        keys.catalogSigner()
+            .sign(new PathPermission(FixedGroupKeys.GROUP, "vol0", List.of("n0:/srv/x")));
     assertRefused(() -> at("s0", "n0").verifyPath(byCatalog, "vol0", "/srv/x"));
     assertThatThrownBy(() -> at("s0", "n0").verifyPath(grant(Optional.empty()), "vol0", "/srv/x"))
         .as("a grant is no permission for paths")

@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 /** Rule N6: two hosts with the identity of one server. */
 class HeartbeatTrackerTest {
-  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
   private final HeartbeatTracker living = new HeartbeatTracker(time);
 
   private void original(long count) throws BackstayException {
@@ -30,36 +30,36 @@ class HeartbeatTrackerTest {
         .isEqualTo(code);
   }
 
-  private void pass(int seconds) {
+  private void advance(int seconds) {
     time.advance(java.time.Duration.ofSeconds(seconds));
   }
 
   @Test
   void theCopyThatHasRunLongerKeepsRunning() throws Exception {
     original(100);
-    pass(5);
+    advance(5);
     isRefused(90, ErrorCode.STARTING);
     assertThat(living.detectedClones()).isEmpty();
-    pass(5);
+    advance(5);
     original(101);
     isRefused(90, ErrorCode.ALREADY_RUNNING);
     assertThat(living.detectedClones())
         .extracting(Reply.StaleClone::server, Reply.StaleClone::address)
         .containsExactly(org.assertj.core.groups.Tuple.tuple("a1", "10.0.0.7:1"));
-    pass(24 * 60 * 60 + 1);
+    advance(24 * 60 * 60 + 1);
     assertThat(living.detectedClones()).isEmpty();
   }
 
   @Test
   void aResetHostResumesIfNoOtherCopyIsAlive() throws Exception {
     original(100);
-    pass(1);
+    advance(1);
     isRefused(40, ErrorCode.STARTING);
-    pass(20);
+    advance(20);
     isRefused(40, ErrorCode.STARTING);
-    pass(5);
+    advance(5);
     copy(40);
-    pass(10);
+    advance(10);
     copy(41);
   }
 
@@ -67,13 +67,13 @@ class HeartbeatTrackerTest {
   @Test
   void aCopyThatRanAloneStopsWhenTheOriginalReturns() throws Exception {
     original(100);
-    pass(60);
+    advance(60);
     copy(90);
-    pass(10);
+    advance(10);
     original(106);
-    pass(1);
+    advance(1);
     isRefused(91, ErrorCode.STARTING);
-    pass(9);
+    advance(9);
     original(107);
     isRefused(91, ErrorCode.ALREADY_RUNNING);
   }

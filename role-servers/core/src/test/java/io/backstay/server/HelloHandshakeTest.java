@@ -9,9 +9,9 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.seam.Env;
 import io.backstay.server.HelloHandshake.Result;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryWire;
+import io.backstay.twin.MemoryNetworkFabric;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -39,8 +39,8 @@ class HelloHandshakeTest {
   private static final Peer STORAGE = new Peer("g", "s0", Role.STORAGE);
   private static final Peer ARCHIVE = new Peer("g", "a0", Role.ARCHIVE);
 
-  private final ManualTime time = new ManualTime(Instant.parse("2026-11-21T12:00:00Z"), 1);
-  private final MemoryWire wire = new MemoryWire(Env.system());
+  private final ManualEnv time = new ManualEnv(Instant.parse("2026-11-21T12:00:00Z"), 1);
+  private final MemoryNetworkFabric wire = new MemoryNetworkFabric(Env.system());
   private final Network storage = new MemoryNetwork(wire, STORAGE);
   private Network.Listener listener;
 
@@ -107,14 +107,14 @@ class HelloHandshakeTest {
   /** Rule N12: the old server would not understand what the others write. */
   @Test
   void aServerOfThePreviousReleaseIsRefusedOnceTheGroupUsesTheNewVersion() throws Exception {
-    HelloHandshake upgraded = new HelloHandshake(hello("s0", 2), new Using(2), time);
+    HelloHandshake upgraded = new HelloHandshake(hello("s0", 2), new FakeGroupState(2), time);
     assertThat(meet(upgraded, hello("g", "a0", 1, 2))).contains(agreed(2, 2));
     assertBothRefuse(upgraded, hello("g", "a0", 1, 1), ErrorCode.UNSUPPORTED);
-    HelloHandshake before = new HelloHandshake(hello("s0", 2), new Using(1), time);
+    HelloHandshake before = new HelloHandshake(hello("s0", 2), new FakeGroupState(1), time);
     assertThat(meet(before, hello("g", "a0", 1, 1))).contains(agreed(1, 1));
   }
 
-  private record Using(int protocol) implements HelloHandshake.GroupState {
+  private record FakeGroupState(int protocol) implements HelloHandshake.GroupState {
     @Override
     public Optional<String> history() {
       return Optional.empty();
@@ -200,7 +200,7 @@ class HelloHandshakeTest {
   private HelloHandshake hello(String group, String name, int versionMin, int versionMax) {
     return new HelloHandshake(
         new Hello(group, name, versionMin, versionMax, "test " + versionMax, Optional.empty()),
-        new Using(versionMin),
+        new FakeGroupState(versionMin),
         time);
   }
 

@@ -18,11 +18,11 @@ import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryWire;
+import io.backstay.twin.MemoryNetworkFabric;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
@@ -94,24 +94,24 @@ class RemoteServerClientTest {
   private static final GroupHistory HISTORY = GroupHistory.initial(new Random(1));
 
   @TempDir private Path keys;
-  private final ManualTime time = new ManualTime(NOON, 1);
-  private final MemoryWire wire = new MemoryWire(Env.system());
+  private final ManualEnv time = new ManualEnv(NOON, 1);
+  private final MemoryNetworkFabric wire = new MemoryNetworkFabric(Env.system());
   private final Directory copies = new MemoryDisk().directory("/copies");
   private final ArrayDeque<AutoCloseable> open = new ArrayDeque<>();
   private CertificateAuthority ca;
   private Signer signer;
-  private Running catalog;
-  private Running archive;
+  private StubServer catalog;
+  private StubServer archive;
   private volatile Reply.CatalogRecords records;
 
   /** A server whose answers the test controls. */
-  private final class Running implements RoleService {
+  private final class StubServer implements RoleService {
     final AtomicInteger asked = new AtomicInteger();
     final AtomicInteger shortened = new AtomicInteger();
     final MemoryNetwork network;
     final CountDownLatch never = new CountDownLatch(1);
 
-    Running(String name, Role role, String address) throws IOException {
+    StubServer(String name, Role role, String address) throws IOException {
       network = new MemoryNetwork(wire, new Peer("g", name, role));
       HelloHandshake hello = new HelloHandshake("g", name, "test", Env.system());
       Network.Listener listener = network.listen(address);
@@ -148,7 +148,7 @@ class RemoteServerClientTest {
     public void stop() {}
 
     void die() {
-      network.processDeath(new Random(1));
+      network.killProcess(new Random(1));
     }
   }
 
@@ -158,8 +158,8 @@ class RemoteServerClientTest {
     CertificateFiles files = ca.issueSigning("c0", Role.CATALOG, keys);
     signer = Signer.load(files.key(), files.certificate());
     records = records(7, "a0:1", List.of(signer.sign(RECORD)));
-    catalog = new Running("c0", Role.CATALOG, "c0:1");
-    archive = new Running("a0", Role.ARCHIVE, "a0:1");
+    catalog = new StubServer("c0", Role.CATALOG, "c0:1");
+    archive = new StubServer("a0", Role.ARCHIVE, "a0:1");
   }
 
   @AfterEach
@@ -171,8 +171,8 @@ class RemoteServerClientTest {
   void aServerIsReachedByNameAndItsConnectionIsReused() throws Exception {
     RemoteServerClient servers = servers();
     AtomicInteger connects = new AtomicInteger();
-    wire.beforeEachOperation((who, what) -> {
-      if (what.equals("connect a0:1")) connects.incrementAndGet();
+    wire.beforeEachOperation((who, operation) -> {
+      if (operation.equals("connect a0:1")) connects.incrementAndGet();
     });
     for (int i = 0; i < 5; i++) {
       assertThat(servers.call("a0", new Command.ListPoints("vol0"))).isEqualTo(new Reply.Done());
@@ -281,7 +281,7 @@ class RemoteServerClientTest {
         .isInstanceOf(UnreachableException.class)
         .hasMessageContainingAll("c0:1", "cannot be reached", "does not contain a5");
 
-    new Running("c0", Role.CATALOG, "c0:1");
+    new StubServer("c0", Role.CATALOG, "c0:1");
     assertThat(later.catalog().confirmed()).isEqualTo(NOON.plus(Duration.ofHours(2)));
   }
 
@@ -315,8 +315,8 @@ class RemoteServerClientTest {
 
   @Test
   void recordsNotSignedByTheGroupAreRefused(@TempDir Path elsewhere) throws Exception {
-    CertificateAuthority twin = CertificateAuthority.create(elsewhere, "g", Env.system());
-    CertificateFiles files = twin.issueSigning("c0", Role.CATALOG, elsewhere);
+    CertificateAuthority otherCa = CertificateAuthority.create(elsewhere, "g", Env.system());
+    CertificateFiles files = otherCa.issueSigning("c0", Role.CATALOG, elsewhere);
     SignedContent forged = Signer.load(files.key(), files.certificate()).sign(RECORD);
     RemoteServerClient servers = servers();
     servers.catalog();
@@ -334,7 +334,7 @@ class RemoteServerClientTest {
         .isInstanceOf(UnreachableException.class)
         .hasMessageContainingAll("a0", "a0:1");
 
-    new Running("a0", Role.ARCHIVE, "a0:1");
+    new StubServer("a0", Role.ARCHIVE, "a0:1");
     assertThat(servers.call("a0", new Command.ListPoints("vol0"))).isEqualTo(new Reply.Done());
   }
 
@@ -368,7 +368,7 @@ class RemoteServerClientTest {
             new CatalogVersion(HISTORY, 6),
             new CatalogVersion(GroupHistory.initial(new Random(3)), 0),
             new CatalogVersion(rehearsal, 1L << 40))) {
-      records = Brief.catalogRecords(other, "g", List.of(), List.of(), List.of());
+      records = RecordFixtures.catalogRecords(other, "g", List.of(), List.of(), List.of());
       time.advance(Duration.ofHours(1));
       RemoteServerClient servers = servers();
       assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
@@ -383,7 +383,7 @@ class RemoteServerClientTest {
     RemoteServerClient servers = servers();
     servers.catalog();
     CatalogVersion next = new CatalogVersion(HISTORY.fork(7, new Random(2)), 8);
-    records = Brief.catalogRecords(next, "g", List.of(), List.of(), List.of());
+    records = RecordFixtures.catalogRecords(next, "g", List.of(), List.of(), List.of());
     assertThat(servers.catalog().version()).isEqualTo(next);
     assertThat(servers.catalogInfo().orElseThrow().other()).isEmpty();
   }
@@ -394,7 +394,7 @@ class RemoteServerClientTest {
     RemoteServerClient servers = servers();
     servers.catalog();
     CatalogVersion other = new CatalogVersion(GroupHistory.initial(new Random(3)), 5);
-    records = Brief.catalogRecords(other, "g", List.of(), List.of(), List.of());
+    records = RecordFixtures.catalogRecords(other, "g", List.of(), List.of(), List.of());
     servers.catalog();
     assertThatThrownBy(() -> servers.adoptHistory(HISTORY.id(), view -> {}))
         .isInstanceOf(BackstayException.class);
@@ -415,7 +415,7 @@ class RemoteServerClientTest {
     RemoteServerClient servers = servers();
     servers.call("a0", new Command.ListPoints("vol0"));
     archive.die();
-    new Running("a0", Role.ARCHIVE, "a0:2");
+    new StubServer("a0", Role.ARCHIVE, "a0:2");
     records = records(8, "a0:2", records.volumeRecords());
 
     assertThat(servers.call("a0", new Command.ListPoints("vol0"))).isEqualTo(new Reply.Done());
@@ -460,7 +460,7 @@ class RemoteServerClientTest {
 
   private static Reply.CatalogRecords records(
       long revision, String archiveAddress, List<SignedContent> protections) {
-    return Brief.catalogRecords(
+    return RecordFixtures.catalogRecords(
         new CatalogVersion(HISTORY, revision),
         "g",
         List.of(new ServerRecord("a0", Role.ARCHIVE, "n0", archiveAddress, "")),

@@ -13,8 +13,8 @@ import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -48,7 +48,7 @@ class ServerProcessTest {
   private ServerProcess catalog;
 
   /** A catalog whose only record is its own. */
-  private final class OneRecord implements RoleService {
+  private final class SingleRecordCatalog implements RoleService {
     @Override
     public void start() throws InterruptedException {
       mayStart.await();
@@ -61,7 +61,7 @@ class ServerProcessTest {
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
       Reply.CatalogRecords records =
-          Brief.catalogRecords(
+          RecordFixtures.catalogRecords(
               new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
               "home",
               List.of(self),
@@ -174,7 +174,7 @@ class ServerProcessTest {
             "serve",
             () -> {
               try {
-                serving.complete(catalog.serve(new OneRecord()));
+                serving.complete(catalog.serve(new SingleRecordCatalog()));
               } catch (IOException | InterruptedException | BackstayException e) {
                 serving.completeExceptionally(e);
               }

@@ -3,7 +3,7 @@ package io.backstay.space;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Directory;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.DiskInfo;
 import io.micrometer.core.instrument.Tags;
@@ -22,7 +22,7 @@ class DiskUsageMonitorTest {
     disk.capacity(1L << 30);
     disk.inodes(1000);
     Directory directory = disk.directory("/server");
-    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     DiskUsageMonitor use =
         DiskUsageMonitor.of(() -> Optional.of(directory), time, registry, Tags.empty());

@@ -31,7 +31,7 @@ class ReserveBackedDirectoryTest extends DirectoryContract {
 
   @Override
   protected Directory afterProcessDeath() throws IOException {
-    disk.processDeath();
+    disk.killProcess();
     return reserved().child("below");
   }
 

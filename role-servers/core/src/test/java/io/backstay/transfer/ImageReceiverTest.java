@@ -70,7 +70,7 @@ class ImageReceiverTest {
     ImageChunk chunk = new ImageChunk(0, SIZE_BYTES, 1, Bytes.of(new byte[ImageChunk.HASH_BYTES]));
     Message.ImageEnd end = new Message.ImageEnd(Point.ConsistencyProof.FROZEN, SIZE_BYTES, 0);
     new ImageReceiver(Env.system(), pool, ServerConfig.TransferLimits.DEFAULT)
-        .receive(new Arrivals(new Frame(chunk, payload), Frame.of(end)), sink, 0, SIZE_BYTES);
+        .receive(new ScriptedPeer(new Frame(chunk, payload), Frame.of(end)), sink, 0, SIZE_BYTES);
   }
 
   private static long address(ByteBuffer buffer) {
@@ -94,10 +94,10 @@ class ImageReceiverTest {
   }
 
   /** A peer that sends these frames and ignores the answers. */
-  private static final class Arrivals implements Channel {
+  private static final class ScriptedPeer implements Channel {
     private final LinkedBlockingQueue<Frame> frames;
 
-    Arrivals(Frame... frames) {
+    ScriptedPeer(Frame... frames) {
       this.frames = new LinkedBlockingQueue<>(List.of(frames));
     }
 

@@ -14,7 +14,7 @@ class RangePrefetcherTest {
   private final BufferPool pool = new BufferPool(RangePrefetcher.AHEAD + 2, ImageChunk.RANGE_BYTES);
 
   /** Eight ranges. The search for the fourth one fails. */
-  private record Failing(Throwable why) implements RangeSource {
+  private record FailingSource(Throwable cause) implements RangeSource {
     @Override
     public long sizeBytes() {
       return 8L * ImageChunk.RANGE_BYTES;
@@ -23,9 +23,9 @@ class RangePrefetcherTest {
     @Override
     public long nextData(long offset) throws IOException {
       if (offset < 3L * ImageChunk.RANGE_BYTES) return offset;
-      if (why instanceof Error error) throw error;
-      if (why instanceof RuntimeException unexpected) throw unexpected;
-      throw (IOException) why;
+      if (cause instanceof Error error) throw error;
+      if (cause instanceof RuntimeException unexpected) throw unexpected;
+      throw (IOException) cause;
     }
 
     @Override
@@ -42,16 +42,16 @@ class RangePrefetcherTest {
   @Test
   @Timeout(20)
   void aReadFailureReachesTheCallerWaitingForTheNextRange() throws Exception {
-    for (Throwable why :
+    for (Throwable cause :
         new Throwable[] {
           new IOException("bad sector"),
           new IllegalStateException("a bug"),
           new OutOfMemoryError("direct buffer memory")
         }) {
       try (RangePrefetcher prefetch =
-          new RangePrefetcher(Env.system(), pool, new Failing(why), 0)) {
+          new RangePrefetcher(Env.system(), pool, new FailingSource(cause), 0)) {
         for (int i = 0; i < 3; i++) assertThat(prefetch.next()).isPresent();
-        assertThatThrownBy(prefetch::next).hasMessageContaining(why.getMessage());
+        assertThatThrownBy(prefetch::next).hasMessageContaining(cause.getMessage());
       }
     }
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RequestingRun;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.volume.OperationMetrics.Progress;
 import java.time.Instant;
 import java.util.List;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class OperationMetricsTest {
   private static OperationReport restore(String volume, long bytesDone, long lastSecond) {
-    return Brief.operationReport(
+    return RecordFixtures.operationReport(
         "r/" + lastSecond,
         OperationKind.RESTORE,
         volume,

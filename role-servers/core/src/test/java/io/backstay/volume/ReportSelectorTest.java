@@ -6,7 +6,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.RequestingRun;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command.ListOperations.Filter;
 import java.time.Instant;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class ReportSelectorTest {
   private static OperationReport report(int volume, State state, long second) {
     Instant at = Instant.ofEpochSecond(second);
-    return Brief.operationReport(
+    return RecordFixtures.operationReport(
         "r/" + second,
         OperationKind.FULL_BACKUP,
         "v" + volume,

@@ -14,7 +14,8 @@ class VolumeMetadataStoreTest {
   private final MemoryDisk disk = new MemoryDisk();
 
   /** The metadata of a volume. */
-  record Known(String volume, long bytes, OperationLedger ledger) implements VolumeMetadata<Known> {
+  record SampleMetadata(String volume, long bytes, OperationLedger ledger)
+      implements VolumeMetadata<SampleMetadata> {
     private enum State {
       ONLY
     }
@@ -35,21 +36,21 @@ class VolumeMetadataStoreTest {
     }
 
     @Override
-    public Known withLedger(OperationLedger newLedger) {
-      return new Known(volume, bytes, newLedger);
+    public SampleMetadata withLedger(OperationLedger newLedger) {
+      return new SampleMetadata(volume, bytes, newLedger);
     }
 
-    Known withLedger(long newBytes) {
-      return new Known(volume, newBytes, ledger);
+    SampleMetadata withLedger(long newBytes) {
+      return new SampleMetadata(volume, newBytes, ledger);
     }
   }
 
-  private VolumeMetadataStore<Known> loaded() throws IOException {
-    VolumeMetadataStore<Known> store =
+  private VolumeMetadataStore<SampleMetadata> loaded() throws IOException {
+    VolumeMetadataStore<SampleMetadata> store =
         new VolumeMetadataStore<>(
             disk.directory("/server"),
-            Known.class,
-            name -> new Known(name, 0, OperationLedger.EMPTY));
+            SampleMetadata.class,
+            name -> new SampleMetadata(name, 0, OperationLedger.EMPTY));
     store.load();
     return store;
   }
@@ -61,7 +62,7 @@ class VolumeMetadataStoreTest {
    */
   @Test
   void aFailedChangeDoesNotReappearAfterItsVolumeIsSettled() throws Exception {
-    VolumeMetadataStore<Known> store = loaded();
+    VolumeMetadataStore<SampleMetadata> store = loaded();
     store.update("vol0", before -> before.withLedger(2));
     disk.failNextFlush("/server/volumes/vol0");
     assertThatThrownBy(() -> store.update("vol0", before -> before.withLedger(3)))

@@ -57,7 +57,7 @@ public final class DiffChecksums {
   public int checksumOf(int block, BlockReader wdiff) throws IOException {
     if (block >= tabled) return listed.getInt(Integer.BYTES * (block - tabled));
     int number = block / CHECKSUMS_PER_BLOCK;
-    Optional<TableBlock> known = last.filter(one -> one.number == number);
+    Optional<TableBlock> known = last.filter(tableBlock -> tableBlock.number == number);
     if (known.isEmpty()) last = known = Optional.of(read(number, wdiff));
     return known.get().checksums.getInt(Integer.BYTES * (block % CHECKSUMS_PER_BLOCK));
   }

@@ -83,7 +83,7 @@ public final class SortedDiffWriter implements DiffWriter {
         uuid,
         compression,
         new PackEncoder.Parallel(
-            env, memory.stream().map(one -> new DiffPackBuilder(compression, one)).toList()));
+            env, memory.stream().map(buffer -> new DiffPackBuilder(compression, buffer)).toList()));
   }
 
   /**

@@ -28,8 +28,8 @@ class DiffApplierTest {
       BlockDevice device = device(alignment, image);
       for (int i = 0; i < 3; i++) {
         DiffBuilder next = log.next(image);
-        byte[] wdiff = Wdiffs.written(Compression.DEFAULT, next::writeTo);
-        try (MergingDiffReader diffs = Wdiffs.merge(wdiff)) {
+        byte[] wdiff = WdiffFixtures.writeSorted(Compression.DEFAULT, next::writeTo);
+        try (MergingDiffReader diffs = WdiffFixtures.merge(wdiff)) {
           new DiffApplier(device).writeAll(diffs);
         }
       }
@@ -41,13 +41,13 @@ class DiffApplierTest {
   void anApplyIsIdempotent() throws IOException {
     byte[] image = new byte[65536];
     BlockDevice device = device(4096, image);
-    byte[] wdiff = Wdiffs.sample("s512.sorted.snappy.wdiff");
+    byte[] wdiff = WdiffFixtures.sample("s512.sorted.snappy.wdiff");
     for (int i = 0; i < 2; i++) {
-      try (MergingDiffReader diffs = Wdiffs.merge(wdiff)) {
+      try (MergingDiffReader diffs = WdiffFixtures.merge(wdiff)) {
         new DiffApplier(device).writeAll(diffs);
       }
     }
-    assertThat(Wdiffs.sha256(content(device)))
+    assertThat(WdiffFixtures.sha256(content(device)))
         .isEqualTo("5665e318f200707e6625a54dda9dce9092f3ec2e237689884b5880aa861f1ab0");
   }
 
@@ -55,9 +55,9 @@ class DiffApplierTest {
   void aDiffThatExtendsPastTheImageIsRefused() throws IOException {
     BlockDevice device = device(4096, new byte[8192]);
     byte[] wdiff =
-        Wdiffs.written(
+        WdiffFixtures.writeSorted(
             Compression.NONE, out -> out.add(10, 7, Kind.DISCARD, ByteBuffer.allocateDirect(0)));
-    try (MergingDiffReader diffs = Wdiffs.merge(wdiff)) {
+    try (MergingDiffReader diffs = WdiffFixtures.merge(wdiff)) {
       assertThatThrownBy(() -> new DiffApplier(device).writeAll(diffs))
           .isInstanceOf(DiffBeyondImageException.class)
           .hasMessageContaining("from byte 5120 to 8704");

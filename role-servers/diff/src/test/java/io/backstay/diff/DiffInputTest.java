@@ -10,8 +10,8 @@ import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
@@ -43,7 +43,7 @@ class DiffInputTest {
   @Test
   void aFlippedBitIsDetectedByItsBlockEvenInAnUnreadPayload() throws IOException {
     DiffSidecar sidecar = write();
-    disk.rot("/diffs/d.wdiff", 280_000, 3);
+    disk.flipBit("/diffs/d.wdiff", 280_000, 3);
     try (MergingDiffReader diffs = stored(sidecar)) {
       assertThatThrownBy(
               () -> {
@@ -77,7 +77,7 @@ class DiffInputTest {
   private DiffSidecar write() throws IOException {
     try (AppendFile file = directory.openForAppend("d.wdiff");
         SortedDiffWriter writer =
-            new SortedDiffWriter(DiffOutput.to(file), Wdiffs.UUID, Compression.DEFAULT)) {
+            new SortedDiffWriter(DiffOutput.to(file), WdiffFixtures.UUID, Compression.DEFAULT)) {
       byte[] data = new byte[1024];
       Random random = new Random(1);
       for (int i = 0; i < 300; i++) {
@@ -91,11 +91,13 @@ class DiffInputTest {
   }
 
   private static DiffSidecar sidecar(long fileBytes, Bytes packs, Bytes checksums) {
-    Cut begin = Brief.cut(1, 0, 10, Instant.EPOCH, Optional.empty(), false, Optional.empty());
-    Cut end = Brief.cut(1, 99, 11, Instant.EPOCH, Optional.empty(), false, Optional.empty());
+    Cut begin =
+        RecordFixtures.cut(1, 0, 10, Instant.EPOCH, Optional.empty(), false, Optional.empty());
+    Cut end =
+        RecordFixtures.cut(1, 99, 11, Instant.EPOCH, Optional.empty(), false, Optional.empty());
     return new DiffSidecar(
         "vol0",
-        new LogSession(1, Wdiffs.UUID, Optional.of(10L), 0),
+        new LogSession(1, WdiffFixtures.UUID, Optional.of(10L), 0),
         Snap.clean(10),
         Snap.clean(11),
         begin,

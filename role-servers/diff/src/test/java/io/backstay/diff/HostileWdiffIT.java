@@ -39,10 +39,10 @@ class HostileWdiffIT {
         "r512.sorted.snappy.wdiff"
       })
   void aSortedWdiffWithAFlippedBitIsRefused(String name) {
-    byte[] sample = Wdiffs.sample(name);
+    byte[] sample = WdiffFixtures.sample(name);
     for (int seed = 0; seed < SEEDS; seed++) {
       byte[] damaged = flipped(sample, new Random(seed));
-      assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.merge(damaged)))
+      assertThatThrownBy(() -> WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.merge(damaged)))
           .as("seed %d", seed)
           .isInstanceOf(MalformedDiffException.class);
     }
@@ -50,7 +50,7 @@ class HostileWdiffIT {
 
   @Test
   void aSortedWdiffTruncatedAnywhereIsRefused() throws IOException {
-    byte[] wdiff = Wdiffs.written(Compression.DEFAULT, new ManyPacks()::writeTo);
+    byte[] wdiff = WdiffFixtures.writeSorted(Compression.DEFAULT, new ManyPacks()::writeTo);
     // Including the ends of all packs.
     for (int length = 0; length < wdiff.length; length++)
       refused(Arrays.copyOf(wdiff, length), "cut to " + length);
@@ -58,13 +58,13 @@ class HostileWdiffIT {
 
   @Test
   void bytesAfterTheEndAreRefused() throws IOException {
-    byte[] wdiff = Wdiffs.written(Compression.DEFAULT, new ManyPacks()::writeTo);
+    byte[] wdiff = WdiffFixtures.writeSorted(Compression.DEFAULT, new ManyPacks()::writeTo);
     refused(Arrays.copyOf(wdiff, wdiff.length + 1), "one byte more");
   }
 
-  private static void refused(byte[] wdiff, String why) {
-    assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.merge(wdiff)))
-        .as(why)
+  private static void refused(byte[] wdiff, String reason) {
+    assertThatThrownBy(() -> WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.merge(wdiff)))
+        .as(reason)
         .isInstanceOf(MalformedDiffException.class);
   }
 
@@ -77,13 +77,13 @@ class HostileWdiffIT {
         "20231114221420-M--17-18.wdiff"
       })
   void anIndexedWdiffWithAFlippedBitIsRefusedOrReadsTheSame(String name) throws IOException {
-    byte[] sample = Wdiffs.sample(name);
-    byte[] image = Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(sample));
+    byte[] sample = WdiffFixtures.sample(name);
+    byte[] image = WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.indexedReader(sample));
     int refused = 0;
     for (int seed = 0; seed < SEEDS; seed++) {
       byte[] damaged = flipped(sample, new Random(seed));
       try {
-        byte[] found = Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(damaged));
+        byte[] found = WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.indexedReader(damaged));
         assertThat(Arrays.equals(found, image)).as("seed %d", seed).isTrue();
       } catch (MalformedDiffException e) {
         refused++;
@@ -94,10 +94,11 @@ class HostileWdiffIT {
 
   @Test
   void anIndexedWdiffTruncatedAnywhereIsRefused() {
-    byte[] sample = Wdiffs.sample("s512.indexed.snappy.wdiff");
+    byte[] sample = WdiffFixtures.sample("s512.indexed.snappy.wdiff");
     for (int length = 0; length < sample.length; length++) {
       byte[] cut = Arrays.copyOf(sample, length);
-      assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(cut)))
+      assertThatThrownBy(
+              () -> WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.indexedReader(cut)))
           .as("cut to %d", length)
           .isInstanceOf(MalformedDiffException.class);
     }
@@ -105,19 +106,22 @@ class HostileWdiffIT {
 
   @Test
   void oneFormatIsNotMistakenForTheOther() {
-    assertThatThrownBy(() -> Wdiffs.merge(Wdiffs.sample("empty.indexed.wdiff")))
+    assertThatThrownBy(() -> WdiffFixtures.merge(WdiffFixtures.sample("empty.indexed.wdiff")))
         .hasMessage("a wdiff: expected a sorted wdiff, but found an indexed one");
-    assertThatThrownBy(() -> Wdiffs.indexed(Wdiffs.sample("empty.sorted.wdiff")))
+    assertThatThrownBy(
+            () -> WdiffFixtures.indexedReader(WdiffFixtures.sample("empty.sorted.wdiff")))
         .hasMessage("a wdiff: expected an indexed wdiff, but found a sorted one");
   }
 
   @Test
   void intactPacksOutOfOrderAreRefused() throws IOException {
-    byte[] first = Wdiffs.written(Compression.NONE, out -> out.add(10, 5, Kind.DISCARD, NO_DATA));
-    byte[] second = Wdiffs.written(Compression.NONE, out -> out.add(14, 1, Kind.DISCARD, NO_DATA));
+    byte[] first =
+        WdiffFixtures.writeSorted(Compression.NONE, out -> out.add(10, 5, Kind.DISCARD, NO_DATA));
+    byte[] second =
+        WdiffFixtures.writeSorted(Compression.NONE, out -> out.add(14, 1, Kind.DISCARD, NO_DATA));
     ByteBuffer both = ByteBuffer.allocate(first.length + 4096);
     both.put(first, 0, first.length - 4096).put(second, 32, second.length - 32);
-    assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.merge(both.array())))
+    assertThatThrownBy(() -> WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.merge(both.array())))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageEndingWith(
             "a record starts at sector 14, but the previous record extends to sector 15");
@@ -127,7 +131,8 @@ class HostileWdiffIT {
   void anUnsortedIndexIsRefused() {
     IndexRecord one = new IndexRecord(10, 4, Kind.DISCARD, PayloadSlice.NONE);
     IndexRecord two = new IndexRecord(13, 1, Kind.DISCARD, PayloadSlice.NONE);
-    assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(one, two))))
+    assertThatThrownBy(() ->
+            WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.indexedReader(indexed(one, two))))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageEndingWith(
             "a record starts at sector 13, but the previous record extends to sector 14");
@@ -137,7 +142,8 @@ class HostileWdiffIT {
   void aPayloadThatExtendsIntoTheIndexIsRefused() {
     PayloadSlice payloadSlice = new PayloadSlice(Compression.Type.ZSTD, 32, 40, 0, 1, 0);
     IndexRecord record = new IndexRecord(10, 1, Kind.NORMAL, payloadSlice);
-    assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(record))))
+    assertThatThrownBy(
+            () -> WdiffFixtures.image(IMAGE_BYTES, 0, WdiffFixtures.indexedReader(indexed(record))))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageEndingWith(
             "a payload of 40 bytes at byte 32 extends into the index, which begins at 32");
@@ -146,7 +152,7 @@ class HostileWdiffIT {
   /** Without any payload. */
   private static byte[] indexed(IndexRecord... records) {
     ByteBuffer file = ByteBuffer.allocate(32 + 48 * records.length + 24);
-    new DiffHeader(DiffHeader.Format.INDEXED, Wdiffs.UUID).write(file);
+    new DiffHeader(DiffHeader.Format.INDEXED, WdiffFixtures.UUID).write(file);
     for (IndexRecord record : records) record.write(file);
     new IndexFooter(32, records.length, records.length).write(file);
     return file.array();
@@ -154,7 +160,7 @@ class HostileWdiffIT {
 
   @Test
   void anUnrelatedFileIsNotAWdiff() {
-    assertThatThrownBy(() -> Wdiffs.merge(Wdiffs.sample("s512.wlog")))
+    assertThatThrownBy(() -> WdiffFixtures.merge(WdiffFixtures.sample("s512.wlog")))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageStartingWith("a wdiff: not a wdiff");
   }

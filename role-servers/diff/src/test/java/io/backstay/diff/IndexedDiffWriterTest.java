@@ -47,7 +47,7 @@ class IndexedDiffWriterTest {
     ByteBuffer data = ByteBuffer.allocateDirect(3 * 512);
     for (int i = 0; i < data.capacity(); i++) data.put(i, (byte) (1 + i / 512));
     byte[] file =
-        Wdiffs.writtenIndexed(Compression.DEFAULT, out -> out.add(201, 3, Kind.NORMAL, data));
+        WdiffFixtures.writeIndexed(Compression.DEFAULT, out -> out.add(201, 3, Kind.NORMAL, data));
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file));
         CodecSet codecs = new CodecSet()) {
       DiffExtent first = reader.next().orElseThrow();
@@ -66,7 +66,7 @@ class IndexedDiffWriterTest {
   void aRangeThatOverlapsThePreviousOneIsRefused() {
     assertThatIllegalArgumentException()
         .isThrownBy(() ->
-            Wdiffs.writtenIndexed(
+            WdiffFixtures.writeIndexed(
                 Compression.NONE,
                 out -> {
                   out.add(10, 5, Kind.DISCARD, ByteBuffer.allocateDirect(0));
@@ -76,7 +76,7 @@ class IndexedDiffWriterTest {
 
   private static List<String> pieces(long sector, long sectors, Kind kind) throws IOException {
     byte[] file =
-        Wdiffs.writtenIndexed(
+        WdiffFixtures.writeIndexed(
             Compression.NONE, out -> out.add(sector, sectors, kind, ByteBuffer.allocateDirect(0)));
     List<String> pieces = new ArrayList<>();
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file))) {

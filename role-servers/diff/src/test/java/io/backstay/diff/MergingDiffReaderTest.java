@@ -28,21 +28,21 @@ class MergingDiffReaderTest {
       List<byte[]> diffs = new ArrayList<>();
       for (int i = log.random().nextInt(6); i >= 0; i--) {
         DiffBuilder next = log.next(image);
-        diffs.add(Wdiffs.written(anyCompression(log), next::writeTo));
+        diffs.add(WdiffFixtures.writeSorted(anyCompression(log), next::writeTo));
       }
       while (diffs.size() > 1) {
         int from = log.random().nextInt(diffs.size() - 1);
         int end = from + 2 + log.random().nextInt(diffs.size() - from - 1);
         List<byte[]> run = diffs.subList(from, end);
         byte[] merged;
-        try (MergingDiffReader merge = Wdiffs.merge(run.toArray(byte[][]::new))) {
-          merged = Wdiffs.written(anyCompression(log), merge::writeTo);
+        try (MergingDiffReader merge = WdiffFixtures.merge(run.toArray(byte[][]::new))) {
+          merged = WdiffFixtures.writeSorted(anyCompression(log), merge::writeTo);
         }
         run.clear();
         diffs.add(from, merged);
       }
-      try (MergingDiffReader whole = Wdiffs.merge(diffs.getFirst())) {
-        assertThat(Arrays.equals(Wdiffs.image(image.length, 0, whole), image))
+      try (MergingDiffReader whole = WdiffFixtures.merge(diffs.getFirst())) {
+        assertThat(Arrays.equals(WdiffFixtures.image(image.length, 0, whole), image))
             .as("seed %d", seed)
             .isTrue();
       }
@@ -57,9 +57,9 @@ class MergingDiffReaderTest {
 
   @Test
   void anOlderWriteKeepsItsDataOnBothSidesOfANewerOne() throws IOException {
-    byte[] older = Wdiffs.written(Compression.DEFAULT, out -> normal(out, 10, 6, 1));
-    byte[] newer = Wdiffs.written(Compression.DEFAULT, out -> normal(out, 12, 2, 9));
-    try (MergingDiffReader merge = Wdiffs.merge(older, newer)) {
+    byte[] older = WdiffFixtures.writeSorted(Compression.DEFAULT, out -> normal(out, 10, 6, 1));
+    byte[] newer = WdiffFixtures.writeSorted(Compression.DEFAULT, out -> normal(out, 12, 2, 9));
+    try (MergingDiffReader merge = WdiffFixtures.merge(older, newer)) {
       assertThat(shown(merge))
           .containsExactly("10+2 NORMAL [1, 2]", "12+2 NORMAL [9, 10]", "14+2 NORMAL [5, 6]");
     }
@@ -67,19 +67,22 @@ class MergingDiffReaderTest {
 
   @Test
   void aWriteIntoADiscardLeavesDiscardsAroundIt() throws IOException {
-    byte[] older = Wdiffs.written(Compression.NONE, out -> empty(out, 0, 100, Kind.DISCARD));
-    byte[] newer = Wdiffs.written(Compression.NONE, out -> normal(out, 40, 1, 3));
-    try (MergingDiffReader merge = Wdiffs.merge(older, newer)) {
+    byte[] older =
+        WdiffFixtures.writeSorted(Compression.NONE, out -> empty(out, 0, 100, Kind.DISCARD));
+    byte[] newer = WdiffFixtures.writeSorted(Compression.NONE, out -> normal(out, 40, 1, 3));
+    try (MergingDiffReader merge = WdiffFixtures.merge(older, newer)) {
       assertThat(shown(merge)).containsExactly("0+40 DISCARD", "40+1 NORMAL [3]", "41+59 DISCARD");
     }
   }
 
   @Test
   void theNewestOfThreeDiffsWinsAndTheMiddleOneWinsElsewhere() throws IOException {
-    byte[] oldest = Wdiffs.written(Compression.NONE, out -> empty(out, 0, 10, Kind.ALLZERO));
-    byte[] middle = Wdiffs.written(Compression.NONE, out -> normal(out, 2, 6, 1));
-    byte[] newest = Wdiffs.written(Compression.NONE, out -> empty(out, 4, 1, Kind.DISCARD));
-    try (MergingDiffReader merge = Wdiffs.merge(oldest, middle, newest)) {
+    byte[] oldest =
+        WdiffFixtures.writeSorted(Compression.NONE, out -> empty(out, 0, 10, Kind.ALLZERO));
+    byte[] middle = WdiffFixtures.writeSorted(Compression.NONE, out -> normal(out, 2, 6, 1));
+    byte[] newest =
+        WdiffFixtures.writeSorted(Compression.NONE, out -> empty(out, 4, 1, Kind.DISCARD));
+    try (MergingDiffReader merge = WdiffFixtures.merge(oldest, middle, newest)) {
       assertThat(shown(merge))
           .containsExactly(
               "0+2 ALLZERO",
@@ -93,13 +96,13 @@ class MergingDiffReaderTest {
   @Test
   void neighboursAreNotJoined() throws IOException {
     byte[] one =
-        Wdiffs.written(
+        WdiffFixtures.writeSorted(
             Compression.NONE,
             out -> {
               empty(out, 0, 1, Kind.DISCARD);
               empty(out, 1, 1, Kind.DISCARD);
             });
-    try (MergingDiffReader merge = Wdiffs.merge(one)) {
+    try (MergingDiffReader merge = WdiffFixtures.merge(one)) {
       assertThat(shown(merge)).containsExactly("0+1 DISCARD", "1+1 DISCARD");
     }
   }
@@ -120,8 +123,8 @@ class MergingDiffReaderTest {
             DiffOutput.to(Channels.newChannel(out)), newest, Compression.DEFAULT)) {
       writer.finish();
     }
-    byte[] older = Wdiffs.written(Compression.NONE, writer -> {});
-    try (MergingDiffReader merge = Wdiffs.merge(older, out.toByteArray())) {
+    byte[] older = WdiffFixtures.writeSorted(Compression.NONE, writer -> {});
+    try (MergingDiffReader merge = WdiffFixtures.merge(older, out.toByteArray())) {
       assertThat(merge.uuid()).isEqualTo(newest);
     }
   }
@@ -130,36 +133,39 @@ class MergingDiffReaderTest {
   @EnumSource(names = {"SNAPPY", "ZSTD", "LZ4"})
   void aFullyRetainedPayloadIsPassedThroughAsStored(Compression.Type type) throws IOException {
     Compression compression = new Compression(type, 0);
-    byte[] wdiff = Wdiffs.written(compression, out -> normal(out, 10, 6, 1));
-    Recorded recorded = new Recorded(Wdiffs.sorted(wdiff));
+    byte[] wdiff = WdiffFixtures.writeSorted(compression, out -> normal(out, 10, 6, 1));
+    CountingSource countingSource = new CountingSource(WdiffFixtures.sortedReader(wdiff));
     byte[] merged;
-    try (MergingDiffReader merge = new MergingDiffReader(List.of(recorded))) {
-      merged = Wdiffs.written(compression, merge::writeTo);
+    try (MergingDiffReader merge = new MergingDiffReader(List.of(countingSource))) {
+      merged = WdiffFixtures.writeSorted(compression, merge::writeTo);
     }
     assertThat(merged).isEqualTo(wdiff);
-    assertThat(recorded.unpacked).isZero();
+    assertThat(countingSource.unpacked).isZero();
   }
 
   @Test
   void aFullyOverwrittenPayloadIsNeitherUnpackedNorRead() throws IOException {
-    Recorded older =
-        new Recorded(
-            Wdiffs.sorted(Wdiffs.written(Compression.DEFAULT, out -> normal(out, 10, 6, 1))));
-    byte[] newer = Wdiffs.written(Compression.DEFAULT, out -> empty(out, 0, 100, Kind.DISCARD));
-    try (MergingDiffReader merge = new MergingDiffReader(List.of(older, Wdiffs.sorted(newer)))) {
-      Wdiffs.written(Compression.DEFAULT, merge::writeTo);
+    CountingSource older =
+        new CountingSource(
+            WdiffFixtures.sortedReader(
+                WdiffFixtures.writeSorted(Compression.DEFAULT, out -> normal(out, 10, 6, 1))));
+    byte[] newer =
+        WdiffFixtures.writeSorted(Compression.DEFAULT, out -> empty(out, 0, 100, Kind.DISCARD));
+    try (MergingDiffReader merge =
+        new MergingDiffReader(List.of(older, WdiffFixtures.sortedReader(newer)))) {
+      WdiffFixtures.writeSorted(Compression.DEFAULT, merge::writeTo);
     }
     assertThat(older.unpacked).isZero();
-    assertThat(older.polled).isZero();
+    assertThat(older.payloadReads).isZero();
   }
 
   /** Counts the reads of a wdiff. */
-  private static final class Recorded implements DiffSource {
+  private static final class CountingSource implements DiffSource {
     private final DiffSource source;
-    private int polled;
+    private int payloadReads;
     private int unpacked;
 
-    Recorded(DiffSource source) {
+    CountingSource(DiffSource source) {
       this.source = source;
     }
 
@@ -185,7 +191,7 @@ class MergingDiffReaderTest {
 
     @Override
     public ByteBuffer storedPayload() throws IOException {
-      polled++;
+      payloadReads++;
       return source.storedPayload();
     }
 

@@ -34,7 +34,7 @@ class SortedDiffWriterTest {
   @ValueSource(strings = {"none", "snappy", "zstd:3"})
   void theWriterRecordsTheChecksumOfEach64KiB(String compression) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.parse(compression))) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.parse(compression))) {
       manyWrites(writer, 500);
       writer.finish();
       byte[] file = out.toByteArray();
@@ -50,7 +50,7 @@ class SortedDiffWriterTest {
   @Test
   void theWriterRecordsTheFirstAddressOfEachPack() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.DEFAULT)) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.DEFAULT)) {
       manyWrites(writer, 500);
       writer.finish();
       List<Long> first = new ArrayList<>();
@@ -65,7 +65,7 @@ class SortedDiffWriterTest {
   @Test
   void aPackIsWrittenOnceItHas2MiBOfData() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.NONE)) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.NONE)) {
       ByteBuffer data = random(1 << 20);
       for (int i = 0; i < 10; i++) writer.add(2048L * i, 2048, Kind.NORMAL, data);
       writer.finish();
@@ -76,7 +76,7 @@ class SortedDiffWriterTest {
   @Test
   void aWriteLongerThan1MiBIsSplit() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.NONE)) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.NONE)) {
       writer.add(100, 5000, Kind.DISCARD, NO_DATA);
       writer.add(5100, 2049, Kind.NORMAL, random(2049 * 512));
       writer.finish();
@@ -94,7 +94,7 @@ class SortedDiffWriterTest {
   @Test
   void anIncompressiblePayloadIsStoredUncompressed() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.parse("zstd"))) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.parse("zstd"))) {
       writer.add(0, 8, Kind.NORMAL, random(4096));
       writer.add(8, 8, Kind.NORMAL, ByteBuffer.allocateDirect(4096).put(17, (byte) 1));
       writer.finish();
@@ -109,9 +109,10 @@ class SortedDiffWriterTest {
     ByteBuffer direct = random(8192);
     byte[] onHeap = new byte[8192];
     direct.get(0, onHeap);
-    byte[] one = Wdiffs.written(Compression.DEFAULT, out -> out.add(3, 16, Kind.NORMAL, direct));
+    byte[] one =
+        WdiffFixtures.writeSorted(Compression.DEFAULT, out -> out.add(3, 16, Kind.NORMAL, direct));
     byte[] two =
-        Wdiffs.written(
+        WdiffFixtures.writeSorted(
             Compression.DEFAULT, out -> out.add(3, 16, Kind.NORMAL, ByteBuffer.wrap(onHeap)));
     assertThat(one).isEqualTo(two);
   }
@@ -120,7 +121,7 @@ class SortedDiffWriterTest {
   void aRangeThatOverlapsThePreviousOneIsRefused() {
     assertThatIllegalArgumentException()
         .isThrownBy(() ->
-            Wdiffs.written(
+            WdiffFixtures.writeSorted(
                 Compression.NONE,
                 out -> {
                   out.add(10, 5, Kind.DISCARD, NO_DATA);
@@ -142,7 +143,7 @@ class SortedDiffWriterTest {
             32 << 20,
             WalbChecksum.of(stored, 0));
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.NONE)) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.NONE)) {
       writer.add(0, 1, Kind.NORMAL, random(512));
       writer.addStored(large, stored);
       writer.add(70000, 1, Kind.NORMAL, random(512));
@@ -155,16 +156,17 @@ class SortedDiffWriterTest {
   @ValueSource(ints = {2, 4})
   void aMultithreadedWriterProducesTheSameBytes(int packs) throws IOException {
     for (int seed = 0; seed < 20; seed++) {
-      byte[] alone = Wdiffs.written(Compression.DEFAULT, new Mixture(seed)::writeTo);
+      byte[] alone =
+          WdiffFixtures.writeSorted(Compression.DEFAULT, new MixedContent(seed)::writeTo);
       ByteArrayOutputStream out = new ByteArrayOutputStream();
       try (SortedDiffWriter writer =
           new SortedDiffWriter(
               DiffOutput.to(Channels.newChannel(out)),
-              Wdiffs.UUID,
+              WdiffFixtures.UUID,
               Compression.DEFAULT,
               Env.system(),
               memory(packs))) {
-        new Mixture(seed).writeTo(writer);
+        new MixedContent(seed).writeTo(writer);
         writer.finish();
       }
       assertThat(Arrays.equals(out.toByteArray(), alone)).as("seed %d", seed).isTrue();
@@ -175,7 +177,7 @@ class SortedDiffWriterTest {
    * A few MiB written in every possible way, with one buffer that is reused after each call where
    * allowed.
    */
-  private record Mixture(int seed) {
+  private record MixedContent(int seed) {
     void writeTo(SortedDiffWriter out) throws IOException {
       Random random = new Random(seed);
       ByteBuffer reused = ByteBuffer.allocateDirect(300 * 512);
@@ -212,8 +214,12 @@ class SortedDiffWriterTest {
             () -> {
               try (SortedDiffWriter writer =
                   new SortedDiffWriter(
-                      new FullDisk(), Wdiffs.UUID, Compression.DEFAULT, Env.system(), memory(2))) {
-                new Mixture(1).writeTo(writer);
+                      new FullDisk(),
+                      WdiffFixtures.UUID,
+                      Compression.DEFAULT,
+                      Env.system(),
+                      memory(2))) {
+                new MixedContent(1).writeTo(writer);
                 writer.finish();
               }
             })

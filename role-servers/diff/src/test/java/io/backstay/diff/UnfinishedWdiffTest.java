@@ -80,7 +80,7 @@ class UnfinishedWdiffTest {
   }
 
   private static SortedDiffWriter begin(DiffDraft draft) throws IOException {
-    return new SortedDiffWriter(draft, Wdiffs.UUID, Compression.DEFAULT);
+    return new SortedDiffWriter(draft, WdiffFixtures.UUID, Compression.DEFAULT);
   }
 
   /** The last write has its own pack. */

@@ -12,8 +12,9 @@ public class WdiffFuzzTest {
   public static void fuzzerTestOneInput(byte[] input) throws IOException {
 
     for (boolean isIndexed : List.of(false, true))
-      try (MergingDiffReader diff = isIndexed ? Wdiffs.indexed(input) : Wdiffs.merge(input)) {
-        Wdiffs.image(65536, 0, diff);
+      try (MergingDiffReader diff =
+          isIndexed ? WdiffFixtures.indexedReader(input) : WdiffFixtures.merge(input)) {
+        WdiffFixtures.image(65536, 0, diff);
       } catch (MalformedDiffException e) {
         // The file is refused.
       }

@@ -25,8 +25,8 @@ final class ExtentList implements Export.ExtentConsumer {
   }
 
   static ExtentList of(NbdRequest request) {
-    boolean one = (request.flags & NbdProtocol.FLAG_REQ_ONE) != 0;
-    return new ExtentList(request.lengthBytes, one ? 1 : EXTENTS_MAX);
+    boolean isSingleExtent = (request.flags & NbdProtocol.FLAG_REQ_ONE) != 0;
+    return new ExtentList(request.lengthBytes, isSingleExtent ? 1 : EXTENTS_MAX);
   }
 
   @Override

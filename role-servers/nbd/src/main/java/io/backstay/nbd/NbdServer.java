@@ -395,6 +395,6 @@ public final class NbdServer implements AutoCloseable {
       loop.eventLoop().submit(loop.replies()::close).awaitUninterruptibly();
     }
     group.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
-    tls.ifPresent(some -> some.contexts().close());
+    tls.ifPresent(tls -> tls.contexts().close());
   }
 }

@@ -259,17 +259,17 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
 
   private void handleExportName(ByteBuf data) throws NbdProtocolException {
     String name = data.toString(StandardCharsets.UTF_8);
-    ByteBuf refusal = context.alloc().buffer();
+    ByteBuf errorReply = context.alloc().buffer();
     try {
       Optional<ServedExport> served =
-          options.findExport(refusal, NbdProtocol.OPT_EXPORT_NAME, nbdPeer, name);
+          options.findExport(errorReply, NbdProtocol.OPT_EXPORT_NAME, nbdPeer, name);
       if (served.isEmpty())
         throw new NbdProtocolException("it is not allowed to use export '" + name + "'");
       if (!served.get().tryReserveSlot(context.channel(), limits.connections()))
         throw new NbdProtocolException(tooManyClientsMessage(served.get()));
       requestAdmission(served.get(), NbdProtocol.OPT_EXPORT_NAME);
     } finally {
-      refusal.release();
+      errorReply.release();
     }
   }
 

@@ -15,13 +15,13 @@ final class GatedExport extends MemoryExport {
   private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private final List<String> calls = new ArrayList<>();
-  private final ArrayDeque<Callback> kept = new ArrayDeque<>();
+  private final ArrayDeque<Callback> pending = new ArrayDeque<>();
   private boolean open = true;
   private int errno;
-  private int keptMax;
+  private int pendingMax;
 
   GatedExport() {
-    super(Served.NAME, Served.SIZE_BYTES);
+    super(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES);
   }
 
   // ---- for the test
@@ -37,7 +37,7 @@ final class GatedExport extends MemoryExport {
     try (var _ = lock.acquire()) {
       open = true;
     }
-    while (keptNow() > 0) answerOne(0);
+    while (pendingCount() > 0) completeOldest(0);
   }
 
   /** From now on, all changes to the volume fail with this error. */
@@ -47,39 +47,39 @@ final class GatedExport extends MemoryExport {
     }
   }
 
-  void answerOne(int error) {
+  void completeOldest(int error) {
     Callback callback;
     try (var _ = lock.acquire()) {
-      callback = kept.remove();
+      callback = pending.remove();
     }
     callback.complete(error);
   }
 
   /** Answers the newest waiting request. */
-  Callback answerNewest() {
+  Callback completeNewest() {
     Callback callback;
     try (var _ = lock.acquire()) {
-      callback = kept.removeLast();
+      callback = pending.removeLast();
     }
     callback.complete(0);
     return callback;
   }
 
-  int keptNow() {
+  int pendingCount() {
     try (var _ = lock.acquire()) {
-      return kept.size();
+      return pending.size();
     }
   }
 
-  int keptMax() {
+  int pendingMax() {
     try (var _ = lock.acquire()) {
-      return keptMax;
+      return pendingMax;
     }
   }
 
-  void awaitKept(int wanted) throws InterruptedException {
+  void awaitPending(int wanted) throws InterruptedException {
     try (var _ = lock.acquireInterruptibly()) {
-      while (kept.size() < wanted) changed.await();
+      while (pending.size() < wanted) changed.await();
     }
   }
 
@@ -95,8 +95,8 @@ final class GatedExport extends MemoryExport {
     try (var _ = lock.acquire()) {
       calls.add(call);
       if (open) return errno;
-      kept.add(callback);
-      keptMax = Math.max(keptMax, kept.size());
+      pending.add(callback);
+      pendingMax = Math.max(pendingMax, pending.size());
       changed.signalAll();
       return DEFERRED;
     }

@@ -3,7 +3,7 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.net.CertifiedGroup;
+import io.backstay.net.TlsGroupFixture;
 import io.backstay.pki.NbdClientTlsFiles;
 import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
@@ -40,14 +40,14 @@ class LibnbdIT {
       """;
 
   @TempDir Path directory;
-  private LateExport export;
-  private Served served;
+  private AsyncExport export;
+  private NbdServerFixture served;
 
   @BeforeEach
   void serve() throws IOException {
     Prerequisites.requirePrograms("nbdsh");
-    export = new LateExport(Served.NAME, SIZE_BYTES);
-    served = new Served(directory, export);
+    export = new AsyncExport(NbdServerFixture.NAME, SIZE_BYTES);
+    served = new NbdServerFixture(directory, export);
   }
 
   @AfterEach
@@ -69,7 +69,7 @@ class LibnbdIT {
   /** Runs the script with both kinds of sockets. */
   private void connected(String script) throws Exception {
     for (NbdListener listener : List.of(served.unix, served.tcp))
-      nbdsh(script, "--base-allocation", "--uri", listener.uri(Served.NAME));
+      nbdsh(script, "--base-allocation", "--uri", listener.uri(NbdServerFixture.NAME));
   }
 
   @Test
@@ -240,7 +240,7 @@ class LibnbdIT {
           fails(errno.EINVAL, h.block_status, 512, 0, lambda *_: 0)
           assert h.pread(8192, 512) == b'y' * 8192
           """
-              .formatted(listener.uri(Served.NAME)));
+              .formatted(listener.uri(NbdServerFixture.NAME)));
   }
 
   @Test
@@ -278,13 +278,13 @@ class LibnbdIT {
           other.opt_abort()
           assert other.aio_is_closed()
           """
-              .formatted(listener.uri(Served.NAME), listener.uri(Served.NAME)));
+              .formatted(listener.uri(NbdServerFixture.NAME), listener.uri(NbdServerFixture.NAME)));
   }
 
   @Test
   void aClientIsServedOverTls() throws Exception {
-    try (CertifiedGroup group =
-            new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
+    try (TlsGroupFixture group =
+            new TlsGroupFixture("group", Files.createDirectory(directory.resolve("ca")));
         NbdServer server =
             new NbdServer(
                 Env.system(),
@@ -292,13 +292,18 @@ class LibnbdIT {
                 new SimpleMeterRegistry(),
                 group.credentials("s0", Role.STORAGE),
                 _ -> true)) {
-      server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCacheMode.DURABLE);
-      NbdListener listener = server.listenTcp("0.0.0.0:0", any -> true);
+      server.add(
+          new MemoryExport(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES),
+          WriteCacheMode.DURABLE);
+      NbdListener listener = server.listenTcp("0.0.0.0:0", _ -> true);
       Path files = directory.resolve("client");
       group
           .ca()
           .issueClient(
-              "host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new NbdClientTlsFiles(files));
+              "host1",
+              Map.of(NbdServerFixture.NAME, 1L),
+              Period.ofDays(1),
+              new NbdClientTlsFiles(files));
       String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
       nbdsh(
           """

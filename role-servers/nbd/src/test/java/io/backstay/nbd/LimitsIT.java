@@ -28,7 +28,7 @@ class LimitsIT {
 
   @TempDir Path directory;
   private final GatedExport export = new GatedExport();
-  private Served served;
+  private NbdServerFixture served;
 
   @AfterEach
   void stop() {
@@ -54,11 +54,11 @@ class LimitsIT {
             4096,
             Duration.ofSeconds(1),
             2);
-    served = new Served(directory, export, limits, env);
+    served = new NbdServerFixture(directory, export, limits, env);
   }
 
   private RawClient client() throws IOException {
-    return RawClient.using(Served.NAME, served.tcpAddress());
+    return RawClient.openSimple(NbdServerFixture.NAME, served.tcpAddress());
   }
 
   /** Sends this number of writes from its own thread and reads the answers. */
@@ -80,16 +80,16 @@ class LimitsIT {
     try (RawClient client = client();
         RawClient other = client()) {
       Thread writer = writer(client, count, 4 * KIB);
-      export.awaitKept(16);
+      export.awaitPending(16);
       // The other client is served meanwhile.
       assertThat(other.read(0, 512)).hasSize(512);
       for (int i = 0; i < count; i++) {
-        export.awaitKept(1);
-        export.answerOne(0);
-        client.answer(0);
+        export.awaitPending(1);
+        export.completeOldest(0);
+        client.readResponse(0);
       }
       writer.join();
-      assertThat(export.keptMax() * 4 * KIB).isLessThanOrEqualTo(64 * KIB);
+      assertThat(export.pendingMax() * 4 * KIB).isLessThanOrEqualTo(64 * KIB);
       other.read(0, 512);
     }
     assertThat(served.server.bytesInFlight()).isZero();
@@ -110,12 +110,12 @@ class LimitsIT {
             }
           });
       for (int i = 0; i < count; i++) {
-        export.awaitKept(1);
-        export.answerOne(0);
-        client.answer(0);
+        export.awaitPending(1);
+        export.completeOldest(0);
+        client.readResponse(0);
       }
       writer.join();
-      assertThat(export.keptMax()).isLessThanOrEqualTo(10);
+      assertThat(export.pendingMax()).isLessThanOrEqualTo(10);
     }
   }
 
@@ -128,12 +128,12 @@ class LimitsIT {
     for (int i = 0; i < 4; i++) clients.add(client());
     for (RawClient client : clients) writers.add(writer(client, 20, 100 * KIB / 512 * 512));
     for (int i = 0; i < 80; i++) {
-      export.awaitKept(1);
+      export.awaitPending(1);
       assertThat(served.server.bytesInFlight()).isLessThan(256 * KIB + 5L * READ_BYTES);
-      export.answerOne(0);
+      export.completeOldest(0);
     }
     for (RawClient client : clients) {
-      for (int i = 0; i < 20; i++) client.answer(0);
+      for (int i = 0; i < 20; i++) client.readResponse(0);
       client.read(0, 512);
       client.close();
     }
@@ -161,7 +161,7 @@ class LimitsIT {
             }
           }));
     }
-    for (RawClient client : clients) assertThat(client.answer(0).error()).isZero();
+    for (RawClient client : clients) assertThat(client.readResponse(0).error()).isZero();
     for (Thread thread : rest) thread.join();
     for (RawClient client : clients) client.read(0, 512);
     assertThat(served.server.bytesInFlight()).isZero();
@@ -181,7 +181,8 @@ class LimitsIT {
               throw new AssertionError(e);
             }
           });
-      for (int i = 0; i < count; i++) assertThat(client.answer(16 * KIB).cookie()).isEqualTo(i);
+      for (int i = 0; i < count; i++)
+        assertThat(client.readResponse(16 * KIB).cookie()).isEqualTo(i);
       asker.join();
     }
   }
@@ -195,12 +196,12 @@ class LimitsIT {
       all.put(RawClient.requestBytes(NbdProtocol.READ, 0, i, 0, MIB).flip());
     }
     try (RawClient client = client();
-        RawClient other = RawClient.using(Served.NAME, served.unixAddress())) {
+        RawClient other = RawClient.openSimple(NbdServerFixture.NAME, served.unixAddress())) {
       client.send(all);
       other.read(0, 512);
       other.read(0, 512);
       for (int i = 0; i < count; i++) {
-        assertThat(client.answer(MIB).cookie()).isEqualTo(i);
+        assertThat(client.readResponse(MIB).cookie()).isEqualTo(i);
         if (i % 100 == 0) assertThat(served.server.memoryBytes()).isLessThan(48L * MIB);
       }
     }
@@ -260,7 +261,7 @@ class LimitsIT {
     List<RawClient> clients = new ArrayList<>();
     for (int i = 0; i < 4; i++) clients.add(client());
     assertThatThrownBy(this::client).hasMessageContaining("vol0 has 4 connections, the limit");
-    try (RawClient other = RawClient.using("other", served.tcpAddress())) {
+    try (RawClient other = RawClient.openSimple("other", served.tcpAddress())) {
       assertThat(other.read(0, 512)).hasSize(512);
     }
     for (RawClient client : clients) {
@@ -287,11 +288,13 @@ class LimitsIT {
     try (RawClient old = client()) {
       export.shut();
       old.write(0, 1, 0, new byte[512]);
-      export.awaitKept(1);
+      export.awaitPending(1);
       old.write(0, 2, 512, new byte[512]);
       for (int i = 0; i < 20; i++) {
-        try (RawClient impatient = RawClient.greeted(served.unixAddress())) {
-          impatient.send(NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)));
+        try (RawClient impatient = RawClient.connectAndGreet(served.unixAddress())) {
+          impatient.send(
+              NbdSocket.encodeOption(
+                  NbdProtocol.OPT_GO, RawClient.infoPayload(NbdServerFixture.NAME)));
         }
       }
       export.open();
@@ -309,18 +312,18 @@ class LimitsIT {
     }
     silent.getFirst().read(18);
     assertThat(silent.getFirst().isClosed()).isTrue();
-    for (RawClient one : silent) one.close();
+    for (RawClient rawClient : silent) rawClient.close();
   }
 
   @Test
   void endlessOrOversizedOptionsCloseTheConnection() throws Exception {
     serve(MIB, MIB, 10);
-    try (RawClient client = RawClient.greeted(served.unixAddress())) {
-      for (int i = 0; i < 8; i++) client.option(NbdProtocol.OPT_LIST);
+    try (RawClient client = RawClient.connectAndGreet(served.unixAddress())) {
+      for (int i = 0; i < 8; i++) client.sendOption(NbdProtocol.OPT_LIST);
       client.send(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[0]));
       assertThat(client.isClosed()).isTrue();
     }
-    try (RawClient client = RawClient.greeted(served.unixAddress())) {
+    try (RawClient client = RawClient.connectAndGreet(served.unixAddress())) {
       client.send(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[4097]));
       assertThat(client.isClosed()).isTrue();
     }
@@ -330,7 +333,7 @@ class LimitsIT {
   void aClientThatChoosesNoExportInTimeIsDisconnected() throws Exception {
     serve(MIB, MIB, 10);
     try (RawClient silent = RawClient.connect(served.unixAddress());
-        RawClient greeted = RawClient.greeted(served.tcpAddress());
+        RawClient greeted = RawClient.connectAndGreet(served.tcpAddress());
         RawClient chosen = client()) {
       silent.read(18);
       assertThat(silent.isClosed()).isTrue();
@@ -343,8 +346,9 @@ class LimitsIT {
   void requestLengthIsLimited() throws Exception {
     serve(64 * MIB, 64 * MIB, 10);
     try (RawClient client = client()) {
-      client.store(0, new byte[MIB]);
-      assertThatThrownBy(() -> client.store(0, new byte[MIB + 512])).hasMessageContaining("22");
+      client.writeAndWait(0, new byte[MIB]);
+      assertThatThrownBy(() -> client.writeAndWait(0, new byte[MIB + 512]))
+          .hasMessageContaining("22");
       assertThat(client.read(0, MIB)).hasSize(MIB);
     }
   }

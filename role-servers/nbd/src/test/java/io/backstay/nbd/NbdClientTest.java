@@ -16,12 +16,14 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class NbdClientTest {
   private static final int MIB = 1 << 20;
-  private Served served;
+  private NbdServerFixture served;
   private NbdClient client;
 
   @BeforeEach
   void connect(@TempDir Path directory) throws IOException {
-    served = new Served(directory, new MemoryExport(Served.NAME, Served.SIZE_BYTES));
+    served =
+        new NbdServerFixture(
+            directory, new MemoryExport(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES));
     client = NbdClient.connect("nbd+unix:///vol0?socket=" + served.unix.address());
   }
 
@@ -48,7 +50,7 @@ class NbdClientTest {
 
   @Test
   void aBurstFailsIfOneOfItsRequestsFails() {
-    assertThatThrownBy(() -> client.write(new byte[512], 0, Served.SIZE_BYTES))
+    assertThatThrownBy(() -> client.write(new byte[512], 0, NbdServerFixture.SIZE_BYTES))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("returned error");
   }

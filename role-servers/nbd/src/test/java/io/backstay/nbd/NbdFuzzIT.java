@@ -41,11 +41,11 @@ class NbdFuzzIT {
   private static final class StrictExport extends MemoryExport {
     private final AtomicInteger calls = new AtomicInteger();
     private final Map<String, Integer> kinds = new ConcurrentHashMap<>();
-    private final byte[] model = new byte[Served.SIZE_BYTES];
+    private final byte[] model = new byte[NbdServerFixture.SIZE_BYTES];
     private volatile String wrong = "";
 
     StrictExport() {
-      super(Served.NAME, Served.SIZE_BYTES);
+      super(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES);
     }
 
     private void check(String what, long offset, long lengthBytes) {
@@ -123,11 +123,14 @@ class NbdFuzzIT {
     for (int i = random.nextInt(6); i > 0; i--) option(bytes, random);
     if (random.nextBoolean()) {
       bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]).flip());
-      byte[] context = RawClient.query(Served.NAME, NbdProtocol.BASE_ALLOCATION);
+      byte[] context =
+          RawClient.metaContextPayload(NbdServerFixture.NAME, NbdProtocol.BASE_ALLOCATION);
       bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_SET_META_CONTEXT, context).flip());
     }
     if (random.nextInt(8) > 0) {
-      bytes.put(NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip());
+      bytes.put(
+          NbdSocket.encodeOption(NbdProtocol.OPT_GO, RawClient.infoPayload(NbdServerFixture.NAME))
+              .flip());
       for (int i = random.nextInt(60); i > 0 && bytes.remaining() > 40_000; i--) {
         request(bytes, random);
       }
@@ -148,9 +151,11 @@ class NbdFuzzIT {
     byte[] content =
         switch (random.nextInt(6)) {
           case 0 -> new byte[0];
-          case 1 -> RawClient.wish(Served.NAME, random.nextInt(5));
-          case 2 -> RawClient.query(Served.NAME, "base:", NbdProtocol.BASE_ALLOCATION);
-          case 3 -> RawClient.wish("x".repeat(random.nextInt(300)));
+          case 1 -> RawClient.infoPayload(NbdServerFixture.NAME, random.nextInt(5));
+          case 2 ->
+              RawClient.metaContextPayload(
+                  NbdServerFixture.NAME, "base:", NbdProtocol.BASE_ALLOCATION);
+          case 3 -> RawClient.infoPayload("x".repeat(random.nextInt(300)));
           default -> randomBytes(random, random.nextInt(200));
         };
     int option =
@@ -167,9 +172,9 @@ class NbdFuzzIT {
     long offset =
         switch (random.nextInt(6)) {
           case 0 -> random.nextLong();
-          case 1 -> Served.SIZE_BYTES - 512L * random.nextInt(4);
-          case 2 -> random.nextInt(Served.SIZE_BYTES);
-          default -> 512L * random.nextInt(Served.SIZE_BYTES / 512);
+          case 1 -> NbdServerFixture.SIZE_BYTES - 512L * random.nextInt(4);
+          case 2 -> random.nextInt(NbdServerFixture.SIZE_BYTES);
+          default -> 512L * random.nextInt(NbdServerFixture.SIZE_BYTES / 512);
         };
     long length =
         switch (random.nextInt(8)) {
@@ -237,7 +242,7 @@ class NbdFuzzIT {
 
   /** The data must be the result of the valid requests, applied in order. */
   private static void assertUndamaged(StrictExport export) {
-    ByteBuffer all = ByteBuffer.allocate(Served.SIZE_BYTES);
+    ByteBuffer all = ByteBuffer.allocate(NbdServerFixture.SIZE_BYTES);
     assertThat(export.read(0, all, _ -> {})).isZero();
     assertThat(Arrays.mismatch(all.array(), export.model)).isEqualTo(-1);
   }
@@ -262,7 +267,7 @@ class NbdFuzzIT {
             new EventLoopContext(channel.eventLoop(), reads, replies),
             new ExportMetrics(export.name(), new SimpleMeterRegistry(), Env.system())));
     ListenerSettings entrance =
-        new ListenerSettings("nowhere", exports, any -> true, Optional.empty(), false);
+        new ListenerSettings("nowhere", exports, _ -> true, Optional.empty(), false);
     NbdPeer nbdPeer = new NbdPeer("a fuzzer", true, Optional.empty());
     channel
         .pipeline()
@@ -285,8 +290,8 @@ class NbdFuzzIT {
   @Test
   void otherClientsContinueWhateverIsSent() throws IOException {
     StrictExport export = new StrictExport();
-    try (Served served = new Served(directory, export);
-        RawClient other = RawClient.usingAll(Served.NAME, served.unixAddress())) {
+    try (NbdServerFixture served = new NbdServerFixture(directory, export);
+        RawClient other = RawClient.openStructured(NbdServerFixture.NAME, served.unixAddress())) {
       for (int seed = 0; seed < SOCKET_SEEDS; seed++) {
         byte[] sent = conversation(new Random(seed));
         try (RawClient client = RawClient.connect(served.tcpAddress())) {

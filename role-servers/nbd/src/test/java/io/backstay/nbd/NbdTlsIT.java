@@ -3,10 +3,10 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.net.CertifiedGroup;
 import io.backstay.net.TlsCredentials;
+import io.backstay.net.TlsGroupFixture;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.FixedTime;
+import io.backstay.pki.FixedClockEnv;
 import io.backstay.pki.NbdClientTlsFiles;
 import io.backstay.seam.Env;
 import io.backstay.twin.Prerequisites;
@@ -35,21 +35,21 @@ class NbdTlsIT {
   private static final int SIZE_BYTES = 8 << 20;
 
   @TempDir Path directory;
-  private CertifiedGroup group;
+  private TlsGroupFixture group;
   private NbdServer server;
   private NbdListener listener;
   private volatile boolean isOperator = true;
 
   @BeforeEach
   void serve() throws IOException {
-    group = new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
+    group = new TlsGroupFixture("group", Files.createDirectory(directory.resolve("ca")));
     TlsCredentials own = group.credentials("s0", Role.STORAGE);
     server =
         new NbdServer(
             Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own, _ -> isOperator);
-    server.add(new MemoryExport(Served.NAME, SIZE_BYTES), WriteCacheMode.DURABLE);
+    server.add(new MemoryExport(NbdServerFixture.NAME, SIZE_BYTES), WriteCacheMode.DURABLE);
     server.add(new MemoryExport("secret", SIZE_BYTES), WriteCacheMode.DURABLE);
-    listener = server.listenTcp("0.0.0.0:0", any -> true);
+    listener = server.listenTcp("0.0.0.0:0", _ -> true);
   }
 
   @AfterEach
@@ -69,11 +69,11 @@ class NbdTlsIT {
   }
 
   /** The same for an NBD client, which may use these volumes. */
-  private Path client(CertifiedGroup of, String... volumes) throws IOException {
+  private Path client(TlsGroupFixture of, String... volumes) throws IOException {
     return client(of, 1, volumes);
   }
 
-  private Path client(CertifiedGroup of, long createdVersion, String... volumes)
+  private Path client(TlsGroupFixture of, long createdVersion, String... volumes)
       throws IOException {
     Path files =
         directory.resolve("pki-%d-%s".formatted(createdVersion, String.join("-", volumes)));
@@ -84,7 +84,7 @@ class NbdTlsIT {
   }
 
   private Path client() throws IOException {
-    return client(group, Served.NAME);
+    return client(group, NbdServerFixture.NAME);
   }
 
   private String uri(String scheme, String export, String query) {
@@ -99,7 +99,7 @@ class NbdTlsIT {
   @Test
   void aCertificateThatMayUseTheVolumeIsServed() throws Exception {
     Prerequisites.requirePrograms("nbdinfo", "nbdcopy");
-    String uri = uri(Served.NAME, client());
+    String uri = uri(NbdServerFixture.NAME, client());
     assertThat(NbdTools.run("nbdinfo", uri))
         .contains("using structured packets")
         .contains("with TLS")
@@ -121,11 +121,11 @@ class NbdTlsIT {
     assertThat(NbdTools.run("nbdinfo", "--list", uri("", certificates)))
         .contains("export=\"vol0\"")
         .doesNotContain("secret");
-    NbdTools.Outcome refused = NbdTools.outcome("nbdinfo", uri("secret", certificates));
+    NbdTools.Outcome refused = NbdTools.runUnchecked("nbdinfo", uri("secret", certificates));
     assertThat(refused.exit()).isNotZero();
     assertThat(refused.text()).contains("for export: secret");
     // The client cannot find out whether a volume exists.
-    NbdTools.Outcome unknown = NbdTools.outcome("nbdinfo", uri("nothing", certificates));
+    NbdTools.Outcome unknown = NbdTools.runUnchecked("nbdinfo", uri("nothing", certificates));
     assertThat(refused.text().replace("secret", "nothing")).isEqualTo(unknown.text());
   }
 
@@ -139,10 +139,10 @@ class NbdTlsIT {
   @Test
   void aCertificateMayAllowSeveralVolumes() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    Path certificates = client(group, Served.NAME, "secret", "later");
-    NbdTools.run("nbdinfo", uri(Served.NAME, certificates));
+    Path certificates = client(group, NbdServerFixture.NAME, "secret", "later");
+    NbdTools.run("nbdinfo", uri(NbdServerFixture.NAME, certificates));
     NbdTools.run("nbdinfo", uri("secret", certificates));
-    assertThat(NbdTools.outcome("nbdinfo", uri("later", certificates)).exit()).isNotZero();
+    assertThat(NbdTools.runUnchecked("nbdinfo", uri("later", certificates)).exit()).isNotZero();
   }
 
   @Test
@@ -156,7 +156,7 @@ class NbdTlsIT {
     };
     assertThat(NbdTools.run(command)).contains("8 MiB");
     command[5] = image + "secret";
-    assertThat(NbdTools.outcome(command).exit()).isNotZero();
+    assertThat(NbdTools.runUnchecked(command).exit()).isNotZero();
   }
 
   @Test
@@ -164,7 +164,8 @@ class NbdTlsIT {
     Prerequisites.requirePrograms("nbdinfo");
     for (Role role : Role.values()) {
       if (role == Role.CLIENT) continue;
-      NbdTools.Outcome outcome = NbdTools.outcome("nbdinfo", uri("secret", certificates(role)));
+      NbdTools.Outcome outcome =
+          NbdTools.runUnchecked("nbdinfo", uri("secret", certificates(role)));
       assertThat(outcome.exit() == 0).as(role.externalName()).isEqualTo(role == Role.OPERATOR);
     }
   }
@@ -182,31 +183,36 @@ class NbdTlsIT {
     } finally {
       writer.destroyForcibly();
     }
-    assertThat(NbdTools.outcome("nbdinfo", uri).exit()).isNotZero();
+    assertThat(NbdTools.runUnchecked("nbdinfo", uri).exit()).isNotZero();
   }
 
   @Test
   void anExpiredCertificateIsRefused() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    Env past = new FixedTime(Instant.now().minus(Duration.ofDays(2)));
+    Env past = new FixedClockEnv(Instant.now().minus(Duration.ofDays(2)));
     Path files = directory.resolve("pki-past");
     CertificateAuthority.open(group.ca().certificateFile().getParent(), "group", past)
         .issueClient(
-            "host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new NbdClientTlsFiles(files));
-    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, files)).exit()).isNotZero();
+            "host1",
+            Map.of(NbdServerFixture.NAME, 1L),
+            Period.ofDays(1),
+            new NbdClientTlsFiles(files));
+    assertThat(NbdTools.runUnchecked("nbdinfo", uri(NbdServerFixture.NAME, files)).exit())
+        .isNotZero();
   }
 
   @Test
   void aCertificateOfAnotherGroupIsRefused() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    try (CertifiedGroup other =
-        new CertifiedGroup("other", Files.createDirectory(directory.resolve("ca2")))) {
-      Path certificates = client(other, Served.NAME);
+    try (TlsGroupFixture other =
+        new TlsGroupFixture("other", Files.createDirectory(directory.resolve("ca2")))) {
+      Path certificates = client(other, NbdServerFixture.NAME);
       Files.copy(
           group.ca().certificateFile(),
           certificates.resolve("ca-cert.pem"),
           StandardCopyOption.REPLACE_EXISTING);
-      assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, certificates)).exit()).isNotZero();
+      assertThat(NbdTools.runUnchecked("nbdinfo", uri(NbdServerFixture.NAME, certificates)).exit())
+          .isNotZero();
     }
   }
 
@@ -215,20 +221,23 @@ class NbdTlsIT {
     Prerequisites.requirePrograms("nbdinfo");
     Path onlyCa = Files.createDirectory(directory.resolve("only-ca"));
     Files.copy(group.ca().certificateFile(), onlyCa.resolve("ca-cert.pem"));
-    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, onlyCa)).exit()).isNotZero();
+    assertThat(NbdTools.runUnchecked("nbdinfo", uri(NbdServerFixture.NAME, onlyCa)).exit())
+        .isNotZero();
   }
 
   /** Every user of the host can reach loopback (rule U7). */
   @Test
   void aCertificateIsRequiredEvenOnLoopback() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    listener = server.listenTcp("127.0.0.1:0", any -> true);
-    assertThat(NbdTools.run("nbdinfo", uri(Served.NAME, client()))).contains("with TLS");
+    listener = server.listenTcp("127.0.0.1:0", _ -> true);
+    assertThat(NbdTools.run("nbdinfo", uri(NbdServerFixture.NAME, client()))).contains("with TLS");
     String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
     try (RawClient plain =
-        RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
-      RawClient.Reply refused =
-          plain.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).getLast();
+        RawClient.connectAndGreet(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
+      RawClient.OptionReply refused =
+          plain
+              .sendOption(NbdProtocol.OPT_GO, RawClient.infoPayload(NbdServerFixture.NAME))
+              .getLast();
       assertThat(refused.type()).isEqualTo(NbdProtocol.REP_ERR_TLS_REQD);
       assertThat(refused.text()).contains("use the Unix socket");
     }
@@ -238,7 +247,10 @@ class NbdTlsIT {
   @Test
   void aCertificateIsBoundToTheVolumeNotToItsName() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, client(group, 2, Served.NAME))).exit())
+    assertThat(
+            NbdTools.runUnchecked(
+                    "nbdinfo", uri(NbdServerFixture.NAME, client(group, 2, NbdServerFixture.NAME)))
+                .exit())
         .as("of an earlier volume")
         .isNotZero();
     MemoryExport point =
@@ -249,7 +261,7 @@ class NbdTlsIT {
           }
         };
     server.add(point, WriteCacheMode.DURABLE);
-    assertThat(NbdTools.outcome("nbdinfo", uri("point", client(group, "point"))).exit())
+    assertThat(NbdTools.runUnchecked("nbdinfo", uri("point", client(group, "point"))).exit())
         .isNotZero();
     NbdTools.run("nbdinfo", uri("point", certificates(Role.OPERATOR)));
   }
@@ -257,7 +269,8 @@ class NbdTlsIT {
   @Test
   void noClientIsServedWithoutTls() throws Exception {
     Prerequisites.requirePrograms("nbdinfo");
-    NbdTools.Outcome refused = NbdTools.outcome("nbdinfo", uri("nbd", Served.NAME, ""));
+    NbdTools.Outcome refused =
+        NbdTools.runUnchecked("nbdinfo", uri("nbd", NbdServerFixture.NAME, ""));
     assertThat(refused.exit()).isNotZero();
     assertThat(refused.text()).contains("TLS");
   }
@@ -266,7 +279,7 @@ class NbdTlsIT {
   void plaintextSentAfterStartTlsIsNeverTreatedAsEncrypted() throws Exception {
     String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
     try (RawClient client =
-        RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
+        RawClient.connectAndGreet(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
       ByteBuffer both = ByteBuffer.allocate(32);
       both.put(NbdSocket.encodeOption(NbdProtocol.OPT_STARTTLS, new byte[0]).flip());
       both.put(NbdSocket.encodeOption(NbdProtocol.OPT_LIST, new byte[0]).flip());

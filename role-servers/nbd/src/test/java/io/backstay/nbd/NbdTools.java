@@ -16,12 +16,12 @@ public final class NbdTools {
 
   /** The output of a command, which must succeed. */
   public static String run(String... command) throws IOException, InterruptedException {
-    Outcome outcome = outcome(command);
+    Outcome outcome = runUnchecked(command);
     assertThat(outcome.exit()).as(String.join(" ", command) + "\n" + outcome.text()).isZero();
     return outcome.text();
   }
 
-  public static Outcome outcome(String... command) throws IOException, InterruptedException {
+  public static Outcome runUnchecked(String... command) throws IOException, InterruptedException {
     List<String> all = Stream.concat(Stream.of("timeout", "60"), Stream.of(command)).toList();
     Process process = new ProcessBuilder(all).redirectErrorStream(true).start();
     process.getOutputStream().close();

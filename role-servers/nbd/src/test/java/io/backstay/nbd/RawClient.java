@@ -13,7 +13,7 @@ public final class RawClient implements AutoCloseable {
   boolean structured;
 
   /** A reply to an option. */
-  record Reply(int option, int type, byte[] data) {
+  record OptionReply(int option, int type, byte[] data) {
     ByteBuffer bytes() {
       return ByteBuffer.wrap(data);
     }
@@ -24,7 +24,7 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** An answer to a request: one chunk, or a simple reply. */
-  record Answer(long cookie, int error, byte[] data) {}
+  record Response(long cookie, int error, byte[] data) {}
 
   private RawClient(NbdSocket socket) {
     this.socket = socket;
@@ -36,25 +36,26 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** Connects and exchanges flags. */
-  static RawClient greeted(SocketAddress address) throws IOException {
+  static RawClient connectAndGreet(SocketAddress address) throws IOException {
     RawClient client = connect(address);
     client.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
     return client;
   }
 
   /** Ready for requests, with simple replies. */
-  public static RawClient using(String export, SocketAddress address) throws IOException {
-    RawClient client = greeted(address);
+  public static RawClient openSimple(String export, SocketAddress address) throws IOException {
+    RawClient client = connectAndGreet(address);
     client.go(export);
     return client;
   }
 
   /** Ready for requests, with structured replies and base:allocation. */
-  static RawClient usingAll(String export, SocketAddress address) throws IOException {
-    RawClient client = greeted(address);
+  static RawClient openStructured(String export, SocketAddress address) throws IOException {
+    RawClient client = connectAndGreet(address);
     client.structured = true;
-    client.option(NbdProtocol.OPT_STRUCTURED_REPLY);
-    client.option(NbdProtocol.OPT_SET_META_CONTEXT, query(export, NbdProtocol.BASE_ALLOCATION));
+    client.sendOption(NbdProtocol.OPT_STRUCTURED_REPLY);
+    client.sendOption(
+        NbdProtocol.OPT_SET_META_CONTEXT, metaContextPayload(export, NbdProtocol.BASE_ALLOCATION));
     client.go(export);
     return client;
   }
@@ -71,7 +72,7 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** The data of INFO and GO. */
-  static byte[] wish(String export, int... kinds) {
+  static byte[] infoPayload(String export, int... kinds) {
     byte[] name = name(export);
     ByteBuffer wish = ByteBuffer.allocate(name.length + 2 + 2 * kinds.length).put(name);
     wish.putShort((short) kinds.length);
@@ -80,7 +81,7 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** The data of LIST_META_CONTEXT and SET_META_CONTEXT. */
-  static byte[] query(String export, String... contexts) {
+  static byte[] metaContextPayload(String export, String... contexts) {
     ByteBuffer query = ByteBuffer.allocate(8192).put(name(export)).putInt(contexts.length);
     for (String context : contexts) query.put(name(context));
     byte[] bytes = new byte[query.flip().remaining()];
@@ -89,25 +90,25 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** The replies, including the last one. */
-  List<Reply> option(int option, byte... data) throws IOException {
+  List<OptionReply> sendOption(int option, byte... data) throws IOException {
     send(NbdSocket.encodeOption(option, data));
-    List<Reply> replies = new ArrayList<>();
+    List<OptionReply> replies = new ArrayList<>();
     do {
-      replies.add(reply());
+      replies.add(readOptionReply());
     } while (replies.getLast().type() != NbdProtocol.REP_ACK && replies.getLast().type() > 0);
     return replies;
   }
 
-  Reply reply() throws IOException {
+  OptionReply readOptionReply() throws IOException {
     ByteBuffer head = read(NbdProtocol.OPTION_REPLY_BYTES);
     if (head.getLong() != NbdProtocol.OPTION_REPLY_MAGIC) throw new IOException("no reply");
     int option = head.getInt();
     int type = head.getInt();
-    return new Reply(option, type, read(head.getInt()).array());
+    return new OptionReply(option, type, read(head.getInt()).array());
   }
 
   void go(String export) throws IOException {
-    Reply last = option(NbdProtocol.OPT_GO, wish(export)).getLast();
+    OptionReply last = sendOption(NbdProtocol.OPT_GO, infoPayload(export)).getLast();
     if (last.type() != NbdProtocol.REP_ACK) throw new IOException("no GO: " + last.text());
   }
 
@@ -128,23 +129,23 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** The answer to a read of this size. Use 0 for all other requests. */
-  Answer answer(int bytes) throws IOException {
+  Response readResponse(int bytes) throws IOException {
     return structured ? structuredAnswer() : simpleAnswer(bytes);
   }
 
-  private Answer simpleAnswer(int bytes) throws IOException {
+  private Response simpleAnswer(int bytes) throws IOException {
     ByteBuffer head = read(16);
     if (head.getInt() != NbdProtocol.SIMPLE_MAGIC) throw new IOException("no simple reply");
     int error = head.getInt();
-    return new Answer(head.getLong(), error, read(error == 0 ? bytes : 0).array());
+    return new Response(head.getLong(), error, read(error == 0 ? bytes : 0).array());
   }
 
-  private Answer structuredAnswer() throws IOException {
+  private Response structuredAnswer() throws IOException {
     ByteBuffer head = read(16);
     int magic = head.getInt();
     if (magic == NbdProtocol.SIMPLE_MAGIC) {
       int error = head.getInt();
-      return new Answer(head.getLong(), error, new byte[0]);
+      return new Response(head.getLong(), error, new byte[0]);
     }
     if (magic != NbdProtocol.CHUNK_MAGIC || head.getShort() != NbdProtocol.CHUNK_DONE) {
       throw new IOException("not the only chunk");
@@ -157,21 +158,21 @@ public final class RawClient implements AutoCloseable {
     int errno = error ? body.getInt() : 0;
     byte[] rest = new byte[body.remaining()];
     body.get(rest);
-    return new Answer(cookie, errno, rest);
+    return new Response(cookie, errno, rest);
   }
 
   public byte[] read(long offset, int bytes) throws IOException {
     request(NbdProtocol.READ, 0, 1, offset, bytes);
-    Answer answer = answer(bytes);
-    if (answer.error() != 0) throw new IOException("errno " + answer.error());
-    return answer.data();
+    Response response = readResponse(bytes);
+    if (response.error() != 0) throw new IOException("errno " + response.error());
+    return response.data();
   }
 
   /** Writes and waits for the answer. */
-  public void store(long offset, byte[] bytes) throws IOException {
+  public void writeAndWait(long offset, byte[] bytes) throws IOException {
     write(0, 2, offset, bytes);
-    Answer answer = answer(0);
-    if (answer.error() != 0) throw new IOException("errno " + answer.error());
+    Response response = readResponse(0);
+    if (response.error() != 0) throw new IOException("errno " + response.error());
   }
 
   /** Trims the range. */
@@ -185,8 +186,8 @@ public final class RawClient implements AutoCloseable {
 
   private void done(int command, long offset, int bytes) throws IOException {
     request(command, 0, 3, offset, bytes);
-    Answer answer = answer(0);
-    if (answer.error() != 0) throw new IOException("errno " + answer.error());
+    Response response = readResponse(0);
+    if (response.error() != 0) throw new IOException("errno " + response.error());
   }
 
   // ---- bytes

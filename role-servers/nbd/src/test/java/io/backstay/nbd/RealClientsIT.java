@@ -22,13 +22,13 @@ class RealClientsIT {
   private static final int SIZE_BYTES = 32 << 20;
 
   @TempDir Path directory;
-  private LateExport export;
-  private Served served;
+  private AsyncExport export;
+  private NbdServerFixture served;
 
   @BeforeEach
   void serve() throws IOException {
-    export = new LateExport(Served.NAME, SIZE_BYTES);
-    served = new Served(directory, export);
+    export = new AsyncExport(NbdServerFixture.NAME, SIZE_BYTES);
+    served = new NbdServerFixture(directory, export);
   }
 
   @AfterEach
@@ -38,7 +38,7 @@ class RealClientsIT {
   }
 
   private List<String> uris() {
-    return List.of(served.unix.uri(Served.NAME), served.tcp.uri(Served.NAME));
+    return List.of(served.unix.uri(NbdServerFixture.NAME), served.tcp.uri(NbdServerFixture.NAME));
   }
 
   /** An image of the volume's size: random bytes, zeroes, and a hole. */
@@ -63,7 +63,7 @@ class RealClientsIT {
       assertThat(notified.get("protocol").asText()).isEqualTo("newstyle-fixed");
       assertThat(notified.get("structured").asBoolean()).isTrue();
       JsonNode seen = notified.get("exports").get(0);
-      assertThat(seen.get("export-name").asText()).isEqualTo(Served.NAME);
+      assertThat(seen.get("export-name").asText()).isEqualTo(NbdServerFixture.NAME);
       assertThat(seen.get("export-size").asLong()).isEqualTo(SIZE_BYTES);
       assertThat(seen.get("contexts").toString()).contains("base:allocation");
       assertThat(seen.get("block_size_minimum").asInt()).isEqualTo(512);
@@ -87,7 +87,7 @@ class RealClientsIT {
   @Test
   void nbdinfoMapsDataAndHoles() throws Exception {
     Prerequisites.requirePrograms("nbdinfo", "nbdcopy");
-    String uri = served.unix.uri(Served.NAME);
+    String uri = served.unix.uri(NbdServerFixture.NAME);
     NbdTools.run("nbdcopy", image(1).toString(), uri);
     JsonNode map = new ObjectMapper().readTree(NbdTools.run("nbdinfo", "--map", "--json", uri));
     assertThat(map).hasSize(4);
@@ -129,7 +129,7 @@ class RealClientsIT {
   void qemuIoWritesDiscardsAndZeroes() throws Exception {
     Prerequisites.requirePrograms("qemu-io");
     for (String uri : uris()) {
-      String said =
+      String output =
           NbdTools.run(
               "qemu-io",
               "-f",
@@ -175,7 +175,7 @@ class RealClientsIT {
               "read -P 0x33 18M 64k",
               "-c",
               "read -P 0x34 19M 512k");
-      assertThat(said).doesNotContain("failed").contains("wrote 16777216/16777216");
+      assertThat(output).doesNotContain("failed").contains("wrote 16777216/16777216");
     }
   }
 
@@ -183,7 +183,7 @@ class RealClientsIT {
   void fioReadsBackWhatItWrote() throws Exception {
     Prerequisites.requirePrograms("fio");
     for (String uri : uris()) {
-      String said =
+      String output =
           NbdTools.run(
               "fio",
               "--name=verify",
@@ -199,7 +199,7 @@ class RealClientsIT {
               "--verify=crc32c",
               "--verify_fatal=1",
               "--verify_state_save=0");
-      assertThat(said).contains("err= 0");
+      assertThat(output).contains("err= 0");
     }
   }
 

@@ -18,11 +18,11 @@ import org.junit.jupiter.api.io.TempDir;
 class TransmissionHandlerTest {
   @TempDir Path directory;
   private final GatedExport export = new GatedExport();
-  private Served served;
+  private NbdServerFixture served;
 
   @BeforeEach
   void serve() throws IOException {
-    served = new Served(directory, export);
+    served = new NbdServerFixture(directory, export);
   }
 
   @AfterEach
@@ -32,11 +32,11 @@ class TransmissionHandlerTest {
   }
 
   private RawClient simple() throws IOException {
-    return RawClient.using(Served.NAME, served.unixAddress());
+    return RawClient.openSimple(NbdServerFixture.NAME, served.unixAddress());
   }
 
   private RawClient structured() throws IOException {
-    return RawClient.usingAll(Served.NAME, served.tcpAddress());
+    return RawClient.openStructured(NbdServerFixture.NAME, served.tcpAddress());
   }
 
   private static byte[] pattern(int bytes, int fill) {
@@ -48,7 +48,7 @@ class TransmissionHandlerTest {
   private static int errorOf(RawClient client, int command, int flags, long offset, long length)
       throws IOException {
     client.request(command, flags, 9, offset, length);
-    return client.answer((int) length).error();
+    return client.readResponse((int) length).error();
   }
 
   /** Rule L9. */
@@ -59,7 +59,7 @@ class TransmissionHandlerTest {
         RawClient structured = structured()) {
       assertThat(errorOf(simple, NbdProtocol.READ, 0, 1 << 20, 512)).isEqualTo(Errno.EINVAL);
       export.resize(2 << 20);
-      simple.store((2 << 20) - 512, pattern(512, 3));
+      simple.writeAndWait((2 << 20) - 512, pattern(512, 3));
       assertThat(structured.read((2 << 20) - 512, 512)).isEqualTo(pattern(512, 3));
       assertThat(errorOf(simple, NbdProtocol.READ, 0, 2 << 20, 512)).isEqualTo(Errno.EINVAL);
     }
@@ -71,7 +71,7 @@ class TransmissionHandlerTest {
       ByteBuffer head = RawClient.requestBytes(NbdProtocol.WRITE, 0, 5, 0, 1024).flip();
       ByteBuffer all = ByteBuffer.allocate(28 + 1024).put(head).put(pattern(1024, 3)).flip();
       while (all.hasRemaining()) client.send(ByteBuffer.allocate(1).put(all.get()));
-      assertThat(client.answer(0).error()).isZero();
+      assertThat(client.readResponse(0).error()).isZero();
       assertThat(client.read(0, 1024)).isEqualTo(pattern(1024, 3));
     }
   }
@@ -98,8 +98,8 @@ class TransmissionHandlerTest {
   void forcedUnitAccessIsDurableAndWriteZeroesFlagsAreForwarded() throws IOException {
     try (RawClient client = structured()) {
       client.write(NbdProtocol.FLAG_FUA, 1, 0, pattern(512, 1));
-      client.answer(0);
-      client.store(512, pattern(512, 1));
+      client.readResponse(0);
+      client.writeAndWait(512, pattern(512, 1));
       assertThat(errorOf(client, NbdProtocol.TRIM, NbdProtocol.FLAG_FUA, 0, 512)).isZero();
       int flags = NbdProtocol.FLAG_NO_HOLE | NbdProtocol.FLAG_FAST_ZERO;
       assertThat(errorOf(client, NbdProtocol.WRITE_ZEROES, flags, 0, 4096)).isZero();
@@ -120,25 +120,25 @@ class TransmissionHandlerTest {
   @Test
   void blockStatusMayBeAnsweredLateAndOutOfOrder() throws Exception {
     try (RawClient client = structured()) {
-      client.store(4096, pattern(4096, 1));
+      client.writeAndWait(4096, pattern(4096, 1));
       export.shut();
       client.request(NbdProtocol.BLOCK_STATUS, 0, 4, 0, 8192);
       client.request(NbdProtocol.BLOCK_STATUS, 0, 5, 4096, 4096);
-      export.awaitKept(2);
+      export.awaitPending(2);
       client.request(NbdProtocol.READ, 0, 6, 4096, 512);
-      assertThat(client.answer(512).cookie()).isEqualTo(6);
-      export.answerNewest();
-      RawClient.Answer second = client.answer(0);
+      assertThat(client.readResponse(512).cookie()).isEqualTo(6);
+      export.completeNewest();
+      RawClient.Response second = client.readResponse(0);
       assertThat(second.cookie()).isEqualTo(5);
       ByteBuffer extents = ByteBuffer.wrap(second.data(), 4, 8);
       assertThat(extents.getInt()).isEqualTo(4096);
       assertThat(extents.getInt()).isZero();
-      export.answerOne(0);
-      assertThat(client.answer(0).data()).hasSize(4 + 2 * 8);
+      export.completeOldest(0);
+      assertThat(client.readResponse(0).data()).hasSize(4 + 2 * 8);
       client.request(NbdProtocol.BLOCK_STATUS, 0, 7, 0, 8192);
-      export.awaitKept(1);
-      export.answerOne(Errno.EIO);
-      assertThat(client.answer(0).error()).isEqualTo(Errno.EIO);
+      export.awaitPending(1);
+      export.completeOldest(Errno.EIO);
+      assertThat(client.readResponse(0).error()).isEqualTo(Errno.EIO);
     }
   }
 
@@ -148,8 +148,8 @@ class TransmissionHandlerTest {
     try (RawClient client = simple()) {
       export.shut();
       client.write(0, 1, 0, pattern(512, 1));
-      export.awaitKept(1);
-      export.answerOne(Errno.ESHUTDOWN);
+      export.awaitPending(1);
+      export.completeOldest(Errno.ESHUTDOWN);
       assertThat(client.isClosed()).isTrue();
     }
   }
@@ -160,7 +160,7 @@ class TransmissionHandlerTest {
     for (RawClient client : List.of(simple(), structured())) {
       try (client) {
         client.write(0, 1, 0, pattern(512, 1));
-        assertThat(client.answer(0).error()).isEqualTo(Errno.EIO);
+        assertThat(client.readResponse(0).error()).isEqualTo(Errno.EIO);
         assertThat(errorOf(client, NbdProtocol.FLUSH, 0, 0, 0)).isEqualTo(Errno.EIO);
         assertThat(client.read(0, 512)).hasSize(512);
       }
@@ -172,15 +172,18 @@ class TransmissionHandlerTest {
     export.isReadOnly = true;
     try (RawClient client = structured()) {
       client.write(0, 1, 0, pattern(512, 1));
-      assertThat(client.answer(0).error()).isEqualTo(Errno.EPERM);
+      assertThat(client.readResponse(0).error()).isEqualTo(Errno.EPERM);
       assertThat(errorOf(client, NbdProtocol.TRIM, 0, 0, 512)).isEqualTo(Errno.EPERM);
       assertThat(errorOf(client, NbdProtocol.WRITE_ZEROES, 0, 0, 512)).isEqualTo(Errno.EPERM);
       assertThat(client.read(0, 512)).hasSize(512);
       assertThat(export.calls()).containsExactly("read 0 512");
     }
-    try (RawClient client = RawClient.greeted(served.unixAddress())) {
+    try (RawClient client = RawClient.connectAndGreet(served.unixAddress())) {
       ByteBuffer notified =
-          client.option(NbdProtocol.OPT_INFO, RawClient.wish(Served.NAME)).getFirst().bytes();
+          client
+              .sendOption(NbdProtocol.OPT_INFO, RawClient.infoPayload(NbdServerFixture.NAME))
+              .getFirst()
+              .bytes();
       int flags = notified.getShort(10);
       assertThat(flags & NbdProtocol.READ_ONLY).isNotZero();
       assertThat(flags & (NbdProtocol.SEND_TRIM | NbdProtocol.SEND_WRITE_ZEROES)).isZero();
@@ -192,10 +195,10 @@ class TransmissionHandlerTest {
     export.shut();
     try (RawClient client = structured()) {
       client.write(0, 1, 0, pattern(512, 1));
-      export.awaitKept(1);
+      export.awaitPending(1);
     }
-    Thread removal = Thread.startVirtualThread(() -> served.server.remove(Served.NAME));
-    assertThat(export.keptNow()).isEqualTo(1);
+    Thread removal = Thread.startVirtualThread(() -> served.server.remove(NbdServerFixture.NAME));
+    assertThat(export.pendingCount()).isEqualTo(1);
     export.open();
     removal.join();
     assertThat(served.server.bytesInFlight()).isZero();
@@ -206,16 +209,16 @@ class TransmissionHandlerTest {
     export.shut();
     try (RawClient client = structured()) {
       for (int i = 0; i < 3; i++) client.write(0, i, i * 512L, pattern(512, i));
-      export.awaitKept(3);
+      export.awaitPending(3);
       assertThat(client.read(0, 512)).hasSize(512);
-      export.answerNewest();
-      assertThat(client.answer(0).cookie()).isEqualTo(2);
-      export.answerOne(Errno.ENOSPC);
-      RawClient.Answer first = client.answer(0);
+      export.completeNewest();
+      assertThat(client.readResponse(0).cookie()).isEqualTo(2);
+      export.completeOldest(Errno.ENOSPC);
+      RawClient.Response first = client.readResponse(0);
       assertThat(first.cookie()).isZero();
       assertThat(first.error()).isEqualTo(Errno.ENOSPC);
-      Export.Callback last = export.answerNewest();
-      assertThat(client.answer(0).cookie()).isEqualTo(1);
+      Export.Callback last = export.completeNewest();
+      assertThat(client.readResponse(0).cookie()).isEqualTo(1);
       assertThatThrownBy(() -> last.complete(0)).isInstanceOf(IllegalStateException.class);
     }
   }
@@ -226,9 +229,9 @@ class TransmissionHandlerTest {
     try (RawClient client = structured()) {
       client.write(0, 1, 0, pattern(512, 1));
       client.request(NbdProtocol.DISCONNECT, 0, 0, 0, 0);
-      export.awaitKept(1);
+      export.awaitPending(1);
       export.open();
-      assertThat(client.answer(0).cookie()).isEqualTo(1);
+      assertThat(client.readResponse(0).cookie()).isEqualTo(1);
       assertThat(client.isClosed()).isTrue();
     }
   }
@@ -238,7 +241,7 @@ class TransmissionHandlerTest {
     export.shut();
     try (RawClient client = structured()) {
       for (int i = 0; i < 3; i++) client.write(0, i, i * 512L, pattern(512, i));
-      export.awaitKept(3);
+      export.awaitPending(3);
     }
     try (RawClient other = simple()) {
       export.open();

@@ -3,7 +3,7 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.net.CertifiedGroup;
+import io.backstay.net.TlsGroupFixture;
 import io.backstay.seam.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -22,8 +22,8 @@ class UnixSocketEndpointTest {
   @Test
   void volumesWithLongNamesAreServedInALongDirectoryToo() throws IOException {
     Path deep = directory.resolve("x".repeat(80 - directory.toString().length()));
-    try (CertifiedGroup group =
-            new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
+    try (TlsGroupFixture group =
+            new TlsGroupFixture("group", Files.createDirectory(directory.resolve("ca")));
         UnixSocketEndpoint endpoint =
             new UnixSocketEndpoint(
                 deep,
@@ -37,7 +37,7 @@ class UnixSocketEndpointTest {
         String uri = endpoint.open(new MemoryExport(name, 4096));
         assertThat(uri).startsWith("nbd+unix:///" + name + "?socket=" + deep);
         Path socket = Path.of(uri.substring(uri.indexOf('=') + 1));
-        try (RawClient client = RawClient.using(name, UnixDomainSocketAddress.of(socket))) {
+        try (RawClient client = RawClient.openSimple(name, UnixDomainSocketAddress.of(socket))) {
           assertThat(client.read(0, 512)).hasSize(512);
         }
       }

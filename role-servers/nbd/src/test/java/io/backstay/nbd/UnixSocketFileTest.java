@@ -27,7 +27,9 @@ class UnixSocketFileTest {
   void serve() {
     path = directory.resolve("vol0.sock");
     server = new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
-    server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCacheMode.DURABLE);
+    server.add(
+        new MemoryExport(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES),
+        WriteCacheMode.DURABLE);
   }
 
   @AfterEach
@@ -36,17 +38,18 @@ class UnixSocketFileTest {
   }
 
   private void canBeUsed() throws IOException {
-    try (RawClient client = RawClient.using(Served.NAME, UnixDomainSocketAddress.of(path))) {
+    try (RawClient client =
+        RawClient.openSimple(NbdServerFixture.NAME, UnixDomainSocketAddress.of(path))) {
       assertThat(client.read(0, 512)).hasSize(512);
     }
   }
 
   @Test
   void onlyTheOwnerMayOpenTheSocketAndItIsRemovedWithTheListener() throws IOException {
-    try (NbdListener listener = server.listenUnix(path, Served.NAME)) {
+    try (NbdListener listener = server.listenUnix(path, NbdServerFixture.NAME)) {
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-------");
-      assertThat(listener.uri(Served.NAME)).isEqualTo("nbd+unix:///vol0?socket=" + path);
+      assertThat(listener.uri(NbdServerFixture.NAME)).isEqualTo("nbd+unix:///vol0?socket=" + path);
       canBeUsed();
       assertThat(directory).isDirectoryNotContaining("glob:**/.*");
     }
@@ -56,8 +59,8 @@ class UnixSocketFileTest {
   @Test
   void theUriOfAnOddPathIsEncoded() throws IOException {
     Path odd = directory.resolve("a b%d?.sock");
-    try (NbdListener listener = server.listenUnix(odd, Served.NAME)) {
-      assertThat(listener.uri(Served.NAME))
+    try (NbdListener listener = server.listenUnix(odd, NbdServerFixture.NAME)) {
+      assertThat(listener.uri(NbdServerFixture.NAME))
           .isEqualTo("nbd+unix:///vol0?socket=" + directory + "/a%20b%25d%3F.sock");
     }
   }
@@ -68,7 +71,7 @@ class UnixSocketFileTest {
     dead.bind(UnixDomainSocketAddress.of(path));
     dead.close();
     assertThat(path).exists();
-    server.listenUnix(path, Served.NAME);
+    server.listenUnix(path, NbdServerFixture.NAME);
     canBeUsed();
   }
 
@@ -76,8 +79,8 @@ class UnixSocketFileTest {
   void theSocketOfARunningServerIsNotReplaced() throws IOException {
     try (NbdServer other =
         new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry())) {
-      server.listenUnix(path, Served.NAME);
-      assertThatThrownBy(() -> other.listenUnix(path, Served.NAME))
+      server.listenUnix(path, NbdServerFixture.NAME);
+      assertThatThrownBy(() -> other.listenUnix(path, NbdServerFixture.NAME))
           .isInstanceOf(BindException.class)
           .hasMessageContaining("another server is already listening");
     }
@@ -87,7 +90,7 @@ class UnixSocketFileTest {
   @Test
   void aFileThatIsNotASocketIsLeftAlone() throws IOException {
     Files.writeString(path, "precious");
-    assertThatThrownBy(() -> server.listenUnix(path, Served.NAME))
+    assertThatThrownBy(() -> server.listenUnix(path, NbdServerFixture.NAME))
         .isInstanceOf(BindException.class)
         .hasMessageContaining("is not a socket");
     assertThat(path).hasContent("precious");
@@ -96,14 +99,14 @@ class UnixSocketFileTest {
   @Test
   void aPathTooLongForTheKernelIsRefusedWithItsLength() {
     Path tooLong = directory.resolve("x".repeat(100)).resolve("vol0.sock");
-    assertThatThrownBy(() -> server.listenUnix(tooLong, Served.NAME))
+    assertThatThrownBy(() -> server.listenUnix(tooLong, NbdServerFixture.NAME))
         .isInstanceOf(BindException.class)
         .hasMessageContaining("the limit is 107");
   }
 
   @Test
   void plaintextIsServedOnlyOnLoopback() {
-    assertThatThrownBy(() -> server.listenTcp("0.0.0.0:0", any -> true))
+    assertThatThrownBy(() -> server.listenTcp("0.0.0.0:0", _ -> true))
         .isInstanceOf(BindException.class)
         .hasMessageContaining("without certificates");
   }

@@ -127,7 +127,7 @@ record DiskScanResult(List<MountPointRegistry.MountProbe> probes, Optional<DiskL
   /** What is at a mount point instead of the disk that belongs there. */
   private String describeMount(String path) {
     MountPointRegistry.MountProbe seen =
-        probes.stream().filter(one -> one.path().equals(path)).findFirst().orElseThrow();
+        probes.stream().filter(probe -> probe.path().equals(path)).findFirst().orElseThrow();
     if (seen.label().isEmpty()) return seen.problem();
     if (newest.isEmpty())
       return "it belongs to another pool, of the archive " + seen.label().get().owner();

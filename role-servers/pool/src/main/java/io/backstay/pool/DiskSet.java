@@ -304,30 +304,30 @@ final class DiskSet {
     void await() throws IOException {
       fanOut.await();
       Optional<IOException> full = Optional.empty();
-      for (SubmittedJob one : submitted) {
-        Optional<IOException> failure = one.job().failure();
+      for (SubmittedJob job : submitted) {
+        Optional<IOException> failure = job.job().failure();
         if (failure.isEmpty()) continue;
         if (!(failure.get() instanceof NoSpaceException))
-          recordFailure(one, failure.get().getMessage());
-        else if (one.kind() == IoKind.WRITE) full = failure;
+          recordFailure(job, failure.get().getMessage());
+        else if (job.kind() == IoKind.WRITE) full = failure;
       }
       requireRunning();
       if (full.isPresent()) throw new NoSpaceException(full.get().getMessage(), full.get());
     }
 
-    private void recordFailure(SubmittedJob one, String failure) {
-      if (!one.disk().handle().equals(Optional.of(one.handle()))) return;
-      if (one.kind() == IoKind.PROBE || one.job().isAbandoned()) {
-        exclude(one.disk(), one.handle(), failure);
+    private void recordFailure(SubmittedJob job, String failure) {
+      if (!job.disk().handle().equals(Optional.of(job.handle()))) return;
+      if (job.kind() == IoKind.PROBE || job.job().isAbandoned()) {
+        exclude(job.disk(), job.handle(), failure);
         return;
       }
       try {
         DiskFanOut.run(
-            one.handle().executor(), env, scratch -> requireMounted(one.disk(), one.handle()));
-        one.disk().recordError(failure);
-        if (one.kind() == IoKind.WRITE) exclude(one.disk(), one.handle(), failure);
+            job.handle().executor(), env, scratch -> requireMounted(job.disk(), job.handle()));
+        job.disk().recordError(failure);
+        if (job.kind() == IoKind.WRITE) exclude(job.disk(), job.handle(), failure);
       } catch (IOException e) {
-        exclude(one.disk(), one.handle(), e.getMessage());
+        exclude(job.disk(), job.handle(), e.getMessage());
       }
     }
   }

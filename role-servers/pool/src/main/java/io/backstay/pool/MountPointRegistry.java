@@ -49,7 +49,7 @@ final class MountPointRegistry {
         return Optional.of("it belongs to another pool, of the archive " + found.owner());
       if (found.epoch() == 0) return Optional.of("it is initialized, but has not been added");
       Optional<DiskLabel.Member> member = newest.member(found.disk());
-      if (member.filter(one -> one.status() != DiskLabel.Status.FAILED).isEmpty())
+      if (member.filter(current -> current.status() != DiskLabel.Status.FAILED).isEmpty())
         return Optional.of("it is stale: it was given up or drained");
       if (found.epoch() < member.get().epoch())
         return Optional.of("it is stale: it is an older copy of one of the pool's disks");
@@ -87,7 +87,7 @@ final class MountPointRegistry {
 
   /** Adds the path to the places if it is new. */
   DiskExecutor executor(String path) {
-    return executors.computeIfAbsent(path, any -> new DiskExecutor(path, env));
+    return executors.computeIfAbsent(path, _ -> new DiskExecutor(path, env));
   }
 
   /** Stops watching a path, such as one that a refused command named, and ends its threads. */

@@ -246,7 +246,8 @@ final class OverwriteJournal {
               if (file.sizeBytes() < HEADER_BYTES) return;
               file.read(0, scratch.slice(0, HEADER_BYTES));
             }
-            Header.decode(scratch.slice(0, HEADER_BYTES)).ifPresent(one -> found.put(disk, one));
+            Header.decode(scratch.slice(0, HEADER_BYTES))
+                .ifPresent(header -> found.put(disk, header));
           });
     io.await();
     long newest = found.values().stream().mapToLong(Header::number).max().orElse(0);
@@ -261,13 +262,14 @@ final class OverwriteJournal {
   void replay(Map<PoolDisk, Header> headers, ShardSet shards, StaleMarkCommitter marks)
       throws IOException {
     Header any =
-        Collections.max(headers.values(), Comparator.comparing(one -> one.stripes().size()));
+        Collections.max(headers.values(), Comparator.comparing(header -> header.stripes().size()));
     int count = any.stripes().size();
     if (any.from() < any.to()) finish(shards, () -> shards.clear(any.from(), any.to()), marks);
     if (count == 0) return;
     batch.begin(0);
     for (int slot = 0; slot < count; slot++) batch.stripes[slot] = any.stripes().get(slot);
-    for (Map.Entry<PoolDisk, Header> one : headers.entrySet()) load(one.getKey(), one.getValue());
+    for (Map.Entry<PoolDisk, Header> entry : headers.entrySet())
+      load(entry.getKey(), entry.getValue());
     int[] chosen = new int[count];
     Arrays.setAll(chosen, slot -> batch.choosePositions(slot, 0));
     if (IntStream.of(chosen).allMatch(units -> units == 0)) return;

@@ -326,7 +326,7 @@ public final class Pool implements Closeable {
     List<String> found = new ArrayList<>();
     requireOpen()
         .tree()
-        .walk(dirEntry.id(), prefix, begun, (file, any) -> found.add(file) && found.size() < limit);
+        .walk(dirEntry.id(), prefix, begun, (file, _) -> found.add(file) && found.size() < limit);
     return found;
   }
 

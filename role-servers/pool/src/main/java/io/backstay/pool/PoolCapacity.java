@@ -76,13 +76,13 @@ final class PoolCapacity {
     disks.requireRunning();
     Optional<String> obstacle = noRedundancyReason();
     if (obstacle.isPresent()) throw new NoRedundancyException(obstacle.get());
-    long each = bytes / disks.scheme().data();
-    if (spaces().allMatch(space -> space.bulkBytes() - each > PLENTY_BYTES)) return;
-    if (shortage(each).isEmpty()) return;
+    long bytesPerDisk = bytes / disks.scheme().data();
+    if (spaces().allMatch(space -> space.bulkBytes() - bytesPerDisk > PLENTY_BYTES)) return;
+    if (shortage(bytesPerDisk).isEmpty()) return;
     do {
       tree.collectGarbage();
       disks.probe();
-      Optional<NoSpaceException> shortage = shortage(each);
+      Optional<NoSpaceException> shortage = shortage(bytesPerDisk);
       if (shortage.isEmpty()) return;
       if (!deleteUnneeded.getAsBoolean()) throw shortage.get();
     } while (true);

@@ -143,8 +143,9 @@ final class PoolDisk {
 
   /** A warning stays while the data cannot be read: the disk may only be asleep. */
   void readSmartIfDue(MountPointRegistry mountPoints) {
-    if (smartNanos.filter(then -> env.nanoTime() - then < SMART_INTERVAL.toNanos()).isPresent())
-      return;
+    if (smartNanos
+        .filter(lastNanos -> env.nanoTime() - lastNanos < SMART_INTERVAL.toNanos())
+        .isPresent()) return;
     smartNanos = Optional.of(env.nanoTime());
     try {
       warning = mountPoints.warning(path);
@@ -158,11 +159,11 @@ final class PoolDisk {
   String statusDetail() {
     if (!isPresent()) return detail;
     if (isSuspect()) return warning.orElse(detail);
-    return smartUnknownReason.map(why -> "SMART unknown: " + why).orElse(detail);
+    return smartUnknownReason.map(reason -> "SMART unknown: " + reason).orElse(detail);
   }
 
   boolean isSuspect() {
     return warning.isPresent()
-        || lastError.filter(then -> then.plus(SUSPECT_DURATION).isAfter(env.now())).isPresent();
+        || lastError.filter(time -> time.plus(SUSPECT_DURATION).isAfter(env.now())).isPresent();
   }
 }

@@ -205,7 +205,7 @@ final class Shard {
       readPadded(open, offset(stripe + slot), into.slice(slot, count));
     } catch (IOException e) {
       if (count == 1) into.writeNumbers[slot] = UnitBuffer.INVALID;
-      else for (int one = 0; one < count; one++) readUnits(open, stripe, one, 1, into);
+      else for (int unit = 0; unit < count; unit++) readUnits(open, stripe, unit, 1, into);
     }
   }
 

@@ -166,7 +166,7 @@ final class ShardRepairer {
     Map<RepairNeed, ShardCounts.Count> needs = new EnumMap<>(RepairNeed.class);
     layouts.forEach((layout, count) -> needs.merge(need(layout), count, ShardCounts.Count::plus));
     ShardCounts.Count queued = needs.getOrDefault(RepairNeed.REPAIR, ShardCounts.Count.NONE);
-    Optional<Progress> shown = progress.filter(any -> running || queued.files() == 0);
+    Optional<Progress> shown = progress.filter(_ -> running || queued.files() == 0);
     long inFlightBytes = shown.map(Progress::inFlightBytes).orElse(0L);
     long doneBytes = shown.map(Progress::bytes).orElse(0L) + inFlightBytes;
     long leftBytes = Math.max(0, queued.bytes() - inFlightBytes);
@@ -181,7 +181,7 @@ final class ShardRepairer {
         shown.flatMap(Progress::inFlight),
         shown.map(Progress::started),
         shown
-            .filter(any -> queued.files() > 0 && doneBytes > 0)
+            .filter(_ -> queued.files() > 0 && doneBytes > 0)
             .map(now -> Duration.between(now.started(), env.now()).toMillis() / 1000.0)
             .map(seconds -> Math.round(seconds * leftBytes / doneBytes)),
         lost,
@@ -215,7 +215,7 @@ final class ShardRepairer {
     for (int margin : margins) {
       Map<Long, String> small = new LinkedHashMap<>();
       tree.walkAll((path, file) -> {
-        Optional<Inode> inode = tree.inode(file).filter(one -> isDue(one, margin));
+        Optional<Inode> inode = tree.inode(file).filter(current -> isDue(current, margin));
         if (inode.isPresent() && inode.get().sizeBytes() > SMALL_BYTES)
           repairQueued(Map.of(file, path), failure);
         else if (inode.isPresent()) small.put(file, path);
@@ -386,7 +386,7 @@ final class ShardRepairer {
     if (Integer.bitCount(shards.presentMask()) < disks.scheme().data()) return false;
     List<Integer> taken = new ArrayList<>(shards.diskIds());
     for (Shard shard : shards.shards()) {
-      Optional<PoolDisk> spare = spare(taken).filter(any -> leave.test(shard.disk));
+      Optional<PoolDisk> spare = spare(taken).filter(_ -> leave.test(shard.disk));
       if (spare.isEmpty()) continue;
       taken.add(spare.get().id);
       if (shard.disk.status == DiskLabel.Status.FAILED)

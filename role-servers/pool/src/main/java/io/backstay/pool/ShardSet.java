@@ -163,12 +163,12 @@ final class ShardSet {
     try {
       io.await();
     } finally {
-      for (ShardCall one : calls) {
-        int bit = 1 << one.shard().position;
+      for (ShardCall call : calls) {
+        int bit = 1 << call.shard().position;
         batch.tried |= bit;
-        batch.loaded = one.call().succeeded() ? batch.loaded | bit : batch.loaded & ~bit;
-        if (one.call().isAbandoned()) batch.abandonBuffers(one.shard().position);
-        recordIncomplete(one.shard());
+        batch.loaded = call.call().succeeded() ? batch.loaded | bit : batch.loaded & ~bit;
+        if (call.call().isAbandoned()) batch.abandonBuffers(call.shard().position);
+        recordIncomplete(call.shard());
       }
     }
   }
@@ -287,13 +287,13 @@ final class ShardSet {
     }
     int done = 0;
     int full = 0;
-    for (ShardCall one : calls) {
-      int bit = shards.contains(one.shard()) ? 1 << one.shard().position : 0;
-      if (one.call().isAbandoned()) abandon.accept(one.shard().position);
-      if (one.call().succeeded()) done |= bit;
-      else if (one.call().isDiskFull() && bit != 0) full |= bit;
-      else invalidate(one.shard());
-      recordIncomplete(one.shard());
+    for (ShardCall call : calls) {
+      int bit = shards.contains(call.shard()) ? 1 << call.shard().position : 0;
+      if (call.call().isAbandoned()) abandon.accept(call.shard().position);
+      if (call.call().succeeded()) done |= bit;
+      else if (call.call().isDiskFull() && bit != 0) full |= bit;
+      else invalidate(call.shard());
+      recordIncomplete(call.shard());
     }
     return new WriteOutcome(done, full, noSpace);
   }

@@ -155,7 +155,8 @@ final class StripeBatch {
 
   private void compute(int sources, int targets, int slot, int count) {
     if (targets == 0) return;
-    ByteBuffer[] shards = Arrays.stream(units).map(one -> one.bytes).toArray(ByteBuffer[]::new);
+    ByteBuffer[] shards =
+        Arrays.stream(units).map(buffer -> buffer.bytes).toArray(ByteBuffer[]::new);
     code.compute(
         shards,
         positions(sources),

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.ErasureScheme;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ class PoolCrashTest {
   private static final List<String> SCHEMES = List.of("4+2", "4+2", "2+1", "3+2", "8+3", "1+0");
 
   static LongStream seeds() {
-    return Sample.ofSeeds(1, 3, 3000);
+    return CaseSampler.ofSeeds(1, 3, 3000);
   }
 
   /** What each block of the image, and a small file, may contain after a crash. */
@@ -54,7 +54,7 @@ class PoolCrashTest {
   void powerFailuresAndLostDisksChangeNothingThatWasFlushed(long seed) throws Exception {
     Random random = new Random(seed);
     ErasureScheme scheme = ErasureScheme.parse(SCHEMES.get((int) (seed % SCHEMES.size())));
-    try (TestPool pool = TestPool.opened(scheme.toString(), scheme.shardCount())) {
+    try (TestPool pool = TestPool.create(scheme.toString(), scheme.shardCount())) {
       pool.root.createDevice("image", (long) BLOCKS * BLOCK_BYTES).close();
       publishNote(pool.root);
       for (int block = 0; block < BLOCKS; block++) possible.add(new HashSet<>(Set.of(0L)));

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.AutoClose;
 
 /** The contract of a device. It is reopened after a restart in which two more disks are lost. */
 class PoolDeviceIT extends BlockDeviceContract {
-  @AutoClose private final TestPool pool = TestPool.opened("3+2", 5);
+  @AutoClose private final TestPool pool = TestPool.create("3+2", 5);
 
   @Override
   protected BlockDevice create(long sizeBytes) throws IOException {

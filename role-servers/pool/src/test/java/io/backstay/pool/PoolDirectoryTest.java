@@ -10,7 +10,7 @@ import org.junit.jupiter.api.AutoClose;
 
 /** The contract of a directory, at 4+2 with two disks lost. */
 class PoolDirectoryTest extends DirectoryContract {
-  @AutoClose private final TestPool pool = TestPool.opened("4+2", 6);
+  @AutoClose private final TestPool pool = TestPool.create("4+2", 6);
 
   @Override
   protected Directory create() throws IOException {

@@ -11,7 +11,7 @@ import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryMounts;
+import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,11 +35,11 @@ import org.junit.jupiter.api.Test;
 class PoolFaultsIT {
   private static final Pool.CheckListener FAST = (read, file) -> {};
 
-  @AutoClose private TestPool pool = TestPool.opened("4+2", 6);
+  @AutoClose private TestPool pool = TestPool.create("4+2", 6);
 
   private void use(String scheme, int disks) throws IOException {
     pool.close();
-    pool = TestPool.opened(scheme, disks);
+    pool = TestPool.create(scheme, disks);
   }
 
   private void overwrite(String name, byte[] content, int offset, int length) throws IOException {
@@ -61,12 +61,12 @@ class PoolFaultsIT {
   }
 
   @Test
-  void aRepairThatKeepsFailingSaysWhyUntilItSucceeds() throws Exception {
+  void aRepairThatKeepsFailingReportsTheReasonUntilItSucceeds() throws Exception {
     MemoryDisk unreachable = pool.unplug("/d0").getFirst();
     byte[] image = pool.write("image", 12 * MIB);
     pool.mounts.beforeEachOperation((path, operation) -> {
       if (path.equals("/d0") && operation.matches("write.*shards/.*"))
-        MemoryMounts.fail(new NoSpaceException("/d0 is full"));
+        MemoryPoolMounts.fail(new NoSpaceException("/d0 is full"));
     });
     pool.mounts.mount("/d0", unreachable);
     assertThat(pool.await("the failure", info -> !info.failures().isEmpty()).failures())
@@ -105,7 +105,7 @@ class PoolFaultsIT {
   }
 
   @Test
-  void aReadOnlyDiskIsNotTriedAtEveryLook() throws Exception {
+  void aReadOnlyDiskIsNotTriedAtEveryPoll() throws Exception {
     MemoryDisk unreachable = pool.unplug("/d0").getFirst();
     AtomicInteger polls = new AtomicInteger();
     AtomicInteger attempts = new AtomicInteger();
@@ -114,7 +114,7 @@ class PoolFaultsIT {
       if (operation.matches("read.*/label")) polls.incrementAndGet();
       if (!operation.contains("overwrites")) return;
       attempts.incrementAndGet();
-      MemoryMounts.fail(new IOException("Read-only file system"));
+      MemoryPoolMounts.fail(new IOException("Read-only file system"));
     });
     pool.mounts.mount("/d0", unreachable);
     pool.await("twenty looks", info -> polls.get() >= 20);
@@ -251,7 +251,7 @@ class PoolFaultsIT {
   }
 
   @Test
-  void withoutRedundancyLargeWritesWaitUntilTheMissingDisksAreGivenUp() throws Exception {
+  void withoutRedundancyLargeWritesWaitUntilTheMissingDisksAreMarkedFailed() throws Exception {
     pool.write("image", MIB);
     pool.unplug("/d0");
     pool.root.requireSpace(MIB);
@@ -272,15 +272,16 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", MIB);
     String shard = pool.shards("/d0").getFirst();
     for (int disk = 0; disk < 6; disk++)
-      pool.rot("/d" + disk, shard, 4096 + disk / 2 * UnitBuffer.BYTES);
+      pool.corrupt("/d" + disk, shard, 4096 + disk / 2 * UnitBuffer.BYTES);
     assertThat(pool.pool.verify("image", FAST).shards())
-        .allMatch(one ->
-            one.state() == ObjectCheckReport.State.CORRUPT && one.detail().contains("expected"));
+        .allMatch(checked ->
+            checked.state() == ObjectCheckReport.State.CORRUPT
+                && checked.detail().contains("expected"));
 
     assertContent("image", image);
 
     assertThat(pool.pool.verify("image", FAST).shards())
-        .allMatch(one -> one.state() == ObjectCheckReport.State.OK);
+        .allMatch(checked -> checked.state() == ObjectCheckReport.State.OK);
     assertThat(pool.pool.info().disks())
         .allMatch(disk -> disk.state() == PoolInfo.DiskState.SUSPECT);
   }
@@ -292,11 +293,11 @@ class PoolFaultsIT {
         pool.pool.verify("image", FAST).shards().stream()
             .map(ObjectCheckReport.Shard::crc32c)
             .toList();
-    pool.rot("/d0", pool.shards("/d0").getFirst(), 4096);
+    pool.corrupt("/d0", pool.shards("/d0").getFirst(), 4096);
 
     List<ObjectCheckReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
 
-    assertThat(repaired).anyMatch(one -> one.state() == ObjectCheckReport.State.REPAIRED);
+    assertThat(repaired).anyMatch(shard -> shard.state() == ObjectCheckReport.State.REPAIRED);
     assertThat(repaired).map(ObjectCheckReport.Shard::crc32c).isEqualTo(before);
   }
 
@@ -308,7 +309,7 @@ class PoolFaultsIT {
       pool.root.writeAtomically("small", new byte[100]);
       String file =
           pool.files("/d3").stream().filter(name -> name.matches(kind)).findFirst().orElseThrow();
-      pool.rot("/d3", file, 20);
+      pool.corrupt("/d3", file, 20);
       assertThat(pool.scrub().repairedUnits()).as(kind).isEqualTo(1);
       assertThat(pool.scrub().repairedUnits()).as(kind).isZero();
     }
@@ -365,7 +366,7 @@ class PoolFaultsIT {
   void aStripeWithTooFewUnitsIsReportedAndKeptUntilItIsOverwritten() throws Exception {
     byte[] image = pool.write("image", MIB);
     String shard = pool.shards("/d0").getFirst();
-    for (int disk = 0; disk < 3; disk++) pool.rot("/d" + disk, shard, 5000);
+    for (int disk = 0; disk < 3; disk++) pool.corrupt("/d" + disk, shard, 5000);
 
     assertThat(pool.pool.repair("image", FAST).lostStripes()).isEqualTo(1);
     assertThatThrownBy(() -> pool.root.read("image")).hasMessageContaining("pool:/image");
@@ -414,7 +415,7 @@ class PoolFaultsIT {
   @Test
   void badDisksAreRefusedByNameAndLeftUnchanged() throws Exception {
     pool.mounts.mount("/used").directory("/").writeAtomically("letter", new byte[1]);
-    try (TestPool other = TestPool.opened("1+0", 1)) {
+    try (TestPool other = TestPool.create("1+0", 1)) {
       other.close();
       pool.mounts.mount("/foreign", other.mounts.unplug("/d0"));
     }
@@ -452,7 +453,7 @@ class PoolFaultsIT {
   }
 
   @Test
-  void oneFullDiskIsAFullPoolAndDeletingMakesRoom() throws Exception {
+  void oneFullDiskIsAFullPoolAndDeletingFreesSpace() throws Exception {
     byte[] image = pool.write("image", MIB);
     pool.write("old", 32 * MIB);
     Directory others = pool.mounts.disk("/d3").directory("/others");
@@ -497,7 +498,7 @@ class PoolFaultsIT {
     pool.await(
         "the reason",
         info ->
-            info.disks().stream().anyMatch(one -> one.detail().equals(MountPointRegistry.TAKEN)));
+            info.disks().stream().anyMatch(disk -> disk.detail().equals(MountPointRegistry.TAKEN)));
   }
 
   @Test
@@ -509,7 +510,7 @@ class PoolFaultsIT {
 
     pool.await(
         "SMART data of every disk",
-        info -> info.disks().stream().noneMatch(one -> one.detail().endsWith("not read yet")));
+        info -> info.disks().stream().noneMatch(disk -> disk.detail().endsWith("not read yet")));
 
     assertThat(pool.disk("/d7").state()).isEqualTo(PoolInfo.DiskState.SUSPECT);
     assertThat(pool.disk("/d7").detail()).isEqualTo("bad sectors");

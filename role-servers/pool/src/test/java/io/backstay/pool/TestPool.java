@@ -7,11 +7,11 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
 import io.backstay.seam.WakeSignal;
+import io.backstay.twin.AdjustedTimeoutSignal;
 import io.backstay.twin.JavaErasureCode;
+import io.backstay.twin.KillableEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryMounts;
-import io.backstay.twin.MortalTime;
-import io.backstay.twin.OtherGate;
+import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
@@ -37,7 +37,7 @@ public final class TestPool implements AutoCloseable {
 
   private static final int HASTE = 50;
 
-  public final MemoryMounts mounts = new MemoryMounts();
+  public final MemoryPoolMounts mounts = new MemoryPoolMounts();
   final AtomicInteger halts = new AtomicInteger();
   public final Pool.Settings settings;
 
@@ -48,7 +48,7 @@ public final class TestPool implements AutoCloseable {
   /** Whether a hanging disk is given up after a tenth of the usual time. */
   volatile boolean impatient;
 
-  private MortalTime time;
+  private KillableEnv time;
 
   TestPool(String scheme, int disks) {
     List<String> paths = IntStream.range(0, disks).mapToObj(i -> "/d" + i).toList();
@@ -57,7 +57,7 @@ public final class TestPool implements AutoCloseable {
     this.settings = new Pool.Settings("group/a0", ErasureScheme.parse(scheme), paths);
   }
 
-  public static TestPool opened(String scheme, int disks) {
+  public static TestPool create(String scheme, int disks) {
     TestPool pool = new TestPool(scheme, disks);
     try {
       Pool.create(pool.settings, pool.mounts, Env.system());
@@ -68,7 +68,7 @@ public final class TestPool implements AutoCloseable {
   }
 
   /** Opens the pool on copies of some of its disks, as on another machine. */
-  public TestPool openedOn(Map<String, MemoryDisk> copies) throws IOException {
+  public TestPool openOnCopies(Map<String, MemoryDisk> copies) throws IOException {
     TestPool other = new TestPool(settings.scheme().toString(), settings.paths().size());
     settings.paths().forEach(other.mounts::unplug);
     copies.forEach(other.mounts::mount);
@@ -77,7 +77,7 @@ public final class TestPool implements AutoCloseable {
 
   /** Starts the pool without waiting for its disks. */
   TestPool start() throws IOException {
-    time = new MortalTime(new Hasty());
+    time = new KillableEnv(new FastEnv());
     JavaErasureCode code = new JavaErasureCode(settings.scheme());
     pool = Pool.start(settings, own.directory("/a0"), mounts, code, time, halts::incrementAndGet);
     return this;
@@ -104,8 +104,8 @@ public final class TestPool implements AutoCloseable {
 
   /** Kills the process. The disks keep all that has reached them. */
   public void kill() {
-    mounts.disks().forEach(MemoryDisk::processDeath);
-    time.processDeath();
+    mounts.disks().forEach(MemoryDisk::killProcess);
+    time.killProcess();
   }
 
   /** Stops the process and all disks at once. */
@@ -173,8 +173,8 @@ public final class TestPool implements AutoCloseable {
     return files(path).stream().filter(file -> file.startsWith("shards/")).toList();
   }
 
-  void rot(String path, String file, long offset) {
-    mounts.disk(path).rot(MemoryMounts.DIRECTORY + "/" + file, offset, 3);
+  void corrupt(String path, String file, long offset) {
+    mounts.disk(path).flipBit(MemoryPoolMounts.DIRECTORY + "/" + file, offset, 3);
   }
 
   /** Scrubs the whole pool. Returns the sums. */
@@ -201,12 +201,12 @@ public final class TestPool implements AutoCloseable {
     } catch (ProcessDiedError alreadyDead) {
       // The test has killed it.
     }
-    mounts.disks().forEach(MemoryDisk::processDeath);
-    if (time != null) time.processDeath();
+    mounts.disks().forEach(MemoryDisk::killProcess);
+    if (time != null) time.killProcess();
   }
 
-  private final class Hasty extends ForwardingEnv {
-    Hasty() {
+  private final class FastEnv extends ForwardingEnv {
+    FastEnv() {
       super(Env.system());
     }
 
@@ -217,7 +217,7 @@ public final class TestPool implements AutoCloseable {
 
     @Override
     public WakeSignal newSignal() {
-      return new OtherGate(
+      return new AdjustedTimeoutSignal(
           delegate.newSignal(), atMost -> impatient ? atMost.dividedBy(10) : atMost);
     }
   }

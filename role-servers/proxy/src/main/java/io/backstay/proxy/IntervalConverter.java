@@ -77,7 +77,7 @@ final class IntervalConverter {
       for (long lsid = interval.begin().lsid(); lsid < interval.end().lsid(); ) {
         PackHeader pack = pack(interval, packs, lsid);
         ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlocks());
-        for (LogRecord one : pack.records()) verifyChecksums(interval, pack, one, data);
+        for (LogRecord log : pack.records()) verifyChecksums(interval, pack, log, data);
         builder.add(pack, data);
         if (builder.size() > extentsMax) spill(interval, memory, builder, runs);
         lsid = pack.nextLsid();

@@ -52,7 +52,7 @@ record ProxyOperationHandler(
       throws IOException, InterruptedException {
     String volume = operation.volume();
     ingests.stopTransfers(volume);
-    long bytes = volumes.find(volume).map(one -> one.spool().bytes()).orElse(0L);
+    long bytes = volumes.find(volume).map(forwarder -> forwarder.spool().bytes()).orElse(0L);
     // Clear the record first, so that a late request cannot reopen the volume.
     store.update(volume, ProxyVolumeMetadata::clear);
     volumes.remove(volume);

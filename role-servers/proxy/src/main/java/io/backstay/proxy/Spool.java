@@ -283,7 +283,7 @@ final class Spool {
       if (recipient.settled.add(id)) recipient.settledBytes += diff.fileBytes();
       Set<String> missing = new TreeSet<>(archives);
       missing.addAll(diff.archives());
-      missing.removeIf(one -> recipient(one).settled.contains(id));
+      missing.removeIf(candidate -> recipient(candidate).settled.contains(id));
       laggingArchives.addAll(missing);
       if (!missing.isEmpty()) return Disposition.KEEP;
       return unwanted.contains(id) ? Disposition.QUARANTINE : Disposition.DELETE;

@@ -97,7 +97,7 @@ final class SpoolFiles {
     // A sidecar without a wdiff means that the diff never got its final name, or that all archives
     // already have it.
     for (DiffId id :
-        diffs.stream().filter(it -> !wdiffs.contains(withoutSession(it.gid()))).toList()) {
+        diffs.stream().filter(diffId -> !wdiffs.contains(withoutSession(diffId.gid()))).toList()) {
       directory.delete(id.sidecarName());
       diffs.remove(id);
     }

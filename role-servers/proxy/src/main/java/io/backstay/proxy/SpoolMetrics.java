@@ -81,7 +81,7 @@ final class SpoolMetrics {
   /** Clamped to zero, because the clocks of two hosts may differ slightly. */
   private double secondsSince(Optional<Instant> since) {
     return since
-        .map(then -> Math.max(0, Duration.between(then, env.now()).toMillis() / 1000.0))
+        .map(time -> Math.max(0, Duration.between(time, env.now()).toMillis() / 1000.0))
         .orElse(0.0);
   }
 

@@ -198,11 +198,11 @@ final class VolumeForwarder {
   /** The refusal for the storage server, if an archive has a conflicting log for the session. */
   Optional<ErrorInfo> conflictError(int session) {
     return conflictError
-        .filter(one -> one.session() == session)
-        .map(one ->
-            ErrorInfo.of(one.code(), "an archive has a different log for this session")
+        .filter(conflict -> conflict.session() == session)
+        .map(conflict ->
+            ErrorInfo.of(conflict.code(), "an archive has a different log for this session")
                 .attempted("receive log session %d for %s".formatted(session, name))
-                .found(one.found()));
+                .found(conflict.found()));
   }
 
   void recordReceived(int session, long gid) {

@@ -134,7 +134,7 @@ final class WlogIngestRegistry {
 
   private List<Channel> channelsOf(String volume) {
     return active.entrySet().stream()
-        .filter(one -> one.getKey().volume().equals(volume))
+        .filter(entry -> entry.getKey().volume().equals(volume))
         .map(Map.Entry::getValue)
         .toList();
   }

@@ -23,11 +23,11 @@ class DiffIdSetTest {
       assertThat(ids.stream()).containsExactlyElementsOf(model);
       assertThat(ids.size()).isEqualTo(model.size());
       assertThat(ids.without(even).first())
-          .isEqualTo(model.stream().filter(one -> one.gid() % 2 == 1).findFirst());
+          .isEqualTo(model.stream().filter(diffId -> diffId.gid() % 2 == 1).findFirst());
       assertThat(ids.first(1))
-          .isEqualTo(model.stream().filter(one -> one.session() == 1).findFirst());
+          .isEqualTo(model.stream().filter(diffId -> diffId.session() == 1).findFirst());
       assertThat(ids.last(1))
-          .isEqualTo(model.reversed().stream().filter(one -> one.session() == 1).findFirst());
+          .isEqualTo(model.reversed().stream().filter(diffId -> diffId.session() == 1).findFirst());
     }
   }
 }

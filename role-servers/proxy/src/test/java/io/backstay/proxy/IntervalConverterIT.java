@@ -14,8 +14,8 @@ import io.backstay.proxy.IntervalConverter.ConvertedDiff;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
@@ -132,7 +132,7 @@ class IntervalConverterIT {
   }
 
   private static Cut cut(long lsid, long gid) {
-    return Brief.cut(
+    return RecordFixtures.cut(
         1,
         lsid,
         gid,
@@ -152,7 +152,7 @@ class IntervalConverterIT {
         .storage("s0")
         .archives(List.of("a0"))
         .primary("a0")
-        .log(Optional.of(Brief.logPlan("/log", 32 << 20, 1 << 20)))
+        .log(Optional.of(RecordFixtures.writeLogConfig("/log", 32 << 20, 1 << 20)))
         .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
         .build();
   }

@@ -14,9 +14,9 @@ import io.backstay.proxy.IntervalConverter.ConvertedDiff;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
-import io.backstay.twin.Brief;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.SessionUuid;
@@ -119,7 +119,7 @@ class SpoolTest {
     add(spool, 8);
     SpooledDiff bad = next(spool, "a0");
     disk.failReads("/spool/" + bad.id().sidecarName(), 0, Long.MAX_VALUE);
-    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
     Spool again = Spool.open("vol0", directory(), time);
     assertThatThrownBy(() -> again.find(bad.id()))
         .as("it may be read a moment later")
@@ -261,7 +261,7 @@ class SpoolTest {
   }
 
   private static Cut cut(long gid) {
-    return Brief.cut(
+    return RecordFixtures.cut(
         1,
         10 * gid,
         gid,

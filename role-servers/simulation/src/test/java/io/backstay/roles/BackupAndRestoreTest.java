@@ -1,8 +1,8 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
-import static io.backstay.roles.TwinGroup.read;
-import static io.backstay.roles.TwinGroup.restore;
+import static io.backstay.roles.InMemoryGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.read;
+import static io.backstay.roles.InMemoryGroup.restoreWork;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +30,7 @@ class BackupAndRestoreTest {
   private static final Pattern TARGET_WRITE =
       Pattern.compile("write(?:-rest)? \\d+\\+(\\d+) /restore/a\\.partial");
 
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
   private byte[] content;
 
   @BeforeEach
@@ -48,7 +48,7 @@ class BackupAndRestoreTest {
     assertThat(result.bytesSent())
         .isLessThan(SIZE)
         .isEqualTo(group.points().getFirst().storedBytes());
-    assertThat(group.restored("r2/restore", 0, "/restore/a")).isEqualTo(content);
+    assertThat(group.restoreAndRead("r2/restore", 0, "/restore/a")).isEqualTo(content);
   }
 
   @Test
@@ -60,7 +60,7 @@ class BackupAndRestoreTest {
       if (write.matches()) written.addAndGet(Long.parseLong(write.group(1)));
     });
 
-    assertThat(group.restored("r2/restore", 0, "/restore/a")).isEqualTo(content);
+    assertThat(group.restoreAndRead("r2/restore", 0, "/restore/a")).isEqualTo(content);
 
     long holdingData = group.points().getFirst().storedBytes();
     assertThat(written.get()).isEqualTo(holdingData).isLessThan(SIZE);
@@ -74,7 +74,7 @@ class BackupAndRestoreTest {
     group.archive.start(
         "r2/restore",
         0,
-        restore(
+        restoreWork(
             0,
             "/restore/b",
             Optional.of(receiver),
@@ -88,14 +88,14 @@ class BackupAndRestoreTest {
   @Test
   void aRestoreToADiskThatIsTooSmallFailsInsteadOfWaiting() throws Exception {
     group.backUp("r1/backup", 2);
-    group.archive.disk.fileSystem(SIZE - 1);
+    group.archive.disk.setFileSystemBytes(SIZE - 1);
     // As if the target were on another disk.
     group.archive.disk.beforeEachOperation(operation ->
         group.archive.disk.capacity(
             TARGET_WRITE.matcher(operation).matches() ? 1 : Long.MAX_VALUE));
-    group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
+    group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
     OperationReport report = group.archive.await("r2/restore");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.TOO_SMALL);
   }
 
   @Test
@@ -104,9 +104,9 @@ class BackupAndRestoreTest {
         .isInstanceOfSatisfying(
             BackstayException.class,
             e -> assertThat(e.error().code()).isEqualTo(ErrorCode.UNKNOWN_OPERATION));
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
 
-    assertThatThrownBy(() -> group.storage.start("r1/backup", 2, group.backup()))
+    assertThatThrownBy(() -> group.storage.start("r1/backup", 2, group.backupWork()))
         .isInstanceOfSatisfying(
             BackstayException.class,
             e -> assertThat(e.error().code()).isEqualTo(ErrorCode.CANCELLED));
@@ -120,16 +120,16 @@ class BackupAndRestoreTest {
     byte[] second = group.rewriteSource(SIZE, 8);
     assertThat(group.backUp("r2/backup", 3).gid()).isEqualTo(1);
 
-    assertThat(group.restored("r3/restore", 0, "/restore/a")).isEqualTo(content);
-    assertThat(group.restored("r4/restore", 1, "/restore/b")).isEqualTo(second);
+    assertThat(group.restoreAndRead("r3/restore", 0, "/restore/a")).isEqualTo(content);
+    assertThat(group.restoreAndRead("r4/restore", 1, "/restore/b")).isEqualTo(second);
   }
 
   @Test
   void theSameOperationAttachesEvenAfterARestartAndOtherWorkIsRefusedRuleK3() throws Exception {
     WorkResult.BackedUp result = group.backUp("r1/backup", 2);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
 
-    assertThat(group.storage.start("r1/backup", 2, group.backup()).result()).contains(result);
+    assertThat(group.storage.start("r1/backup", 2, group.backupWork()).result()).contains(result);
     assertThat(group.points()).hasSize(1);
     assertThatThrownBy(
             () -> group.storage.start("r1/backup", 2, new Work.FullBackup("a0", "x:1", 0)))
@@ -142,26 +142,27 @@ class BackupAndRestoreTest {
    * The cause may have been fixed since. Only another attempt of the same run gets the old answer.
    */
   @Test
-  void anEarlierRefusalIsNotRepeatedToAResetRun() throws Exception {
+  void anEarlierErrorIsNotRepeatedToAResetRun() throws Exception {
     group.backUp("r1/backup", 2);
     RequestingRun run = new RequestingRun("restore/vol0", "r2");
-    Work restore = TwinGroup.restore(0, "/restore/a");
-    group.restored("r1/restore", 0, "/restore/a");
+    Work restore = InMemoryGroup.restoreWork(0, "/restore/a");
+    group.restoreAndRead("r1/restore", 0, "/restore/a");
     group.archive.start("r2/restore", 0, restore, run);
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
+        .isEqualTo(ErrorCode.NOT_EMPTY);
     group.archive.disk.devices().delete("/restore/a");
 
     assertThat(group.archive.start("r2/restore", 0, restore, run).state()).isEqualTo(State.REFUSED);
     group.archive.start("r2/restore", 0, restore, new RequestingRun("restore/vol0", "r2-again"));
     assertThat(group.archive.await("r2/restore").state()).isEqualTo(State.DONE);
-    assertThat(TwinGroup.read(group.archive.disk, "/restore/a")).isEqualTo(content);
+    assertThat(InMemoryGroup.read(group.archive.disk, "/restore/a")).isEqualTo(content);
   }
 
   @Test
   void aLowerEpochChangesNothingRuleK2() throws Exception {
     group.backUp("r5/backup", 5);
 
-    assertThatThrownBy(() -> group.storage.start("r4/backup", 4, group.backup()))
+    assertThatThrownBy(() -> group.storage.start("r4/backup", 4, group.backupWork()))
         .isInstanceOfSatisfying(
             BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.FENCED));
     assertThat(group.points()).hasSize(1);
@@ -171,18 +172,19 @@ class BackupAndRestoreTest {
   void aHigherEpochSupersedesTheRunThatHoldsTheVolumeRuleK2() throws Exception {
     group.storage.start("r1/backup", 2, new Work.FullBackup("a0", group.archive.address, MIB));
 
-    group.storage.start("r2/backup", 3, group.backup());
+    group.storage.start("r2/backup", 3, group.backupWork());
 
-    assertThat(TwinGroup.refusal(group.storage.watch("r1/backup"))).isEqualTo(ErrorCode.SUPERSEDED);
+    assertThat(InMemoryGroup.errorCode(group.storage.watch("r1/backup")))
+        .isEqualTo(ErrorCode.SUPERSEDED);
     assertThat(group.storage.await("r2/backup").state()).isEqualTo(State.DONE);
-    assertThat(group.restored("r3/restore", 0, "/restore/a")).isEqualTo(content);
+    assertThat(group.restoreAndRead("r3/restore", 0, "/restore/a")).isEqualTo(content);
   }
 
   @Test
   void aPointWithoutEvidenceIsMarkedUnprovenRuleL10() throws Exception {
-    group.storage.disk.canStamp(false);
+    group.storage.disk.setStampsSupported(false);
     assertThat(group.backUp("r1/backup", 2).proof()).isEqualTo(Point.ConsistencyProof.UNPROVEN);
-    group.storage.disk.canFreeze(true);
+    group.storage.disk.setFreezeSupported(true);
     assertThat(group.backUp("r2/backup", 3).proof()).isEqualTo(Point.ConsistencyProof.FROZEN);
   }
 
@@ -190,19 +192,20 @@ class BackupAndRestoreTest {
   void aFailedFlushAtTheArchiveNeverCountsAsDurableRuleL3() throws Exception {
     group.archive.disk.failNextFlush("/state/volumes/vol0/image-000000.raw");
     group.backUp("r1/backup", 2);
-    assertThat(group.restored("r2/restore", 0, "/restore/a")).isEqualTo(content);
+    assertThat(group.restoreAndRead("r2/restore", 0, "/restore/a")).isEqualTo(content);
   }
 
   @Test
   void aFlippedBitIsNeverRestoredAndVerifyNamesItRuleX9() throws Exception {
     group.backUp("r1/backup", 2);
-    group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", firstData(), 3);
+    group.archive.disk.flipBit("/state/volumes/vol0/image-000000.raw", firstData(), 3);
 
-    group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.CORRUPT);
+    group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
+        .isEqualTo(ErrorCode.CORRUPT);
     group.archive.start("r3/verify", 0, new Work.Verify(0, 0));
     OperationReport report = group.archive.await("r3/verify");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertThat(report.error().orElseThrow().found()).contains("damage at byte");
   }
 
@@ -211,9 +214,10 @@ class BackupAndRestoreTest {
     group.backUp("r1/backup", 2);
     for (int bit = 0; bit < 8; bit++)
       for (String file : List.of("image-000000.sums", "image-000000.sums-copy"))
-        group.archive.disk.rot("/state/volumes/vol0/" + file, 8192, bit);
-    group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.CORRUPT);
+        group.archive.disk.flipBit("/state/volumes/vol0/" + file, 8192, bit);
+    group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
+        .isEqualTo(ErrorCode.CORRUPT);
   }
 
   private long firstData() {

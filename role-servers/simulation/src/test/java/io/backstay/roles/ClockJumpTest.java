@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ClockJumpTest {
   private static final String RUN = "export-of-somebody";
 
-  private final JumpingTime time = new JumpingTime(FasterTime.by(2));
-  private final TwinGroup group = new TwinGroup(time);
+  private final JumpingClockEnv time = new JumpingClockEnv(AcceleratedEnv.withFactor(2));
+  private final InMemoryGroup group = new InMemoryGroup(time);
   private long first;
   private int tries;
 
@@ -36,12 +36,12 @@ class ClockJumpTest {
     first = group.backUp("run/first", 2).gid();
     group.backUp("run/second", 2);
     group.archive.service.handle(
-        TwinGroup.WORKER, new Command.TakeHold(RUN, "vol0", first, Duration.ofHours(24)));
+        InMemoryGroup.WORKER, new Command.TakeHold(RUN, "vol0", first, Duration.ofHours(24)));
   }
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   private OperationReport delete() throws Exception {
@@ -50,7 +50,7 @@ class ClockJumpTest {
         nonce,
         3,
         new Work.DeletePoint(
-            first, Optional.of(TwinGroup.grant("delete-point", Long.toString(first), nonce))));
+            first, Optional.of(InMemoryGroup.grant("delete-point", Long.toString(first), nonce))));
     return group.archive.await(nonce);
   }
 
@@ -65,9 +65,9 @@ class ClockJumpTest {
   void dataInUseIsKept(int days) throws Exception {
     time.jump(Duration.ofDays(days));
     assertHeld();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertHeld();
-    group.archive.service.handle(TwinGroup.WORKER, new Command.ReleaseHold(RUN, "vol0"));
+    group.archive.service.handle(InMemoryGroup.WORKER, new Command.ReleaseHold(RUN, "vol0"));
     assertThat(delete().state()).isEqualTo(State.DONE);
   }
 
@@ -75,10 +75,10 @@ class ClockJumpTest {
   @Test
   void noHoldExpiresBecauseOfAClockJumpAndARestart() throws Exception {
     time.jump(Duration.ofDays(4000));
-    group.archive.dieAndStart();
-    time.pass(Duration.ofHours(1));
+    group.archive.killAndRestart();
+    time.advance(Duration.ofHours(1));
     assertHeld();
-    time.pass(Duration.ofHours(24));
+    time.advance(Duration.ofHours(24));
     assertThat(delete().state()).isEqualTo(State.DONE);
   }
 
@@ -86,7 +86,7 @@ class ClockJumpTest {
   @Test
   void aHoldExpiresEvenIfTheClockWasSetBack() throws Exception {
     time.jump(Duration.ofDays(-4000));
-    time.pass(Duration.ofHours(25));
+    time.advance(Duration.ofHours(25));
     assertThat(delete().state()).isEqualTo(State.DONE);
   }
 }

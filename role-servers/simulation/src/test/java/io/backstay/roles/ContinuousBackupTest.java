@@ -9,7 +9,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.util.Arrays;
@@ -28,9 +28,9 @@ class ContinuousBackupTest {
   private static final int MIB = 1 << 20;
   private static final int BYTES = 8 * MIB;
   private static final ShippingSettings BY_P0 = ShippingSettings.defaults(List.of("p0"));
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
   private final Random random = new Random(7);
-  private final LoggedSource source = new LoggedSource(group, BYTES);
+  private final LoggedVolumeFixture source = new LoggedVolumeFixture(group, BYTES);
 
   @BeforeEach
   void begin() throws Exception {
@@ -48,14 +48,14 @@ class ContinuousBackupTest {
       source.write(30);
       source.snapshot("run/snapshot" + i);
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
   @Test
   void aFullBackupOfAVolumeInUseIsMadeCleanByItsLog() throws Exception {
     source.write(40);
-    group.storage.start("run/full", 2, group.backup());
+    group.storage.start("run/full", 2, group.backupWork());
     for (int i = 0; i < 200; i++) source.write(1);
     var result = (WorkResult.BackedUp) group.storage.await("run/full").result().orElseThrow();
     source.snapshot("run/after");
@@ -69,13 +69,13 @@ class ContinuousBackupTest {
   @Test
   void writesContinueAndArriveWhicheverServerCrashes() throws Exception {
     source.backUp("run/full");
-    for (TwinGroup.Server server : List.of(group.proxy, group.archive, group.storage)) {
+    for (InMemoryGroup.Server server : List.of(group.proxy, group.archive, group.storage)) {
       source.write(30);
-      server.dieAndStart();
+      server.killAndRestart();
       source.write(30);
       source.snapshot("run/after-" + server.self.name());
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
@@ -98,7 +98,7 @@ class ContinuousBackupTest {
       source.write(5);
       source.snapshot("run/snapshot" + i);
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     assertThat(overtaken).isTrue();
   }
 
@@ -114,7 +114,7 @@ class ContinuousBackupTest {
   @Test
   void discardingTheLogRestartsABackupWhichKeepsItsValidData() throws Exception {
     source.fill();
-    group.proxy.die();
+    group.proxy.kill();
     group.storage.start("run/full", 2, new Work.FullBackup("a0", group.archive.address, 2 * MIB));
     while (group.storage.watch("run/full").bytesDone() < 2 * MIB) Thread.onSpinWait();
     int session = source.logInfo().session();
@@ -150,7 +150,7 @@ class ContinuousBackupTest {
     source.history.put(second, source.model.clone());
     source.write(20);
     source.snapshot("run/two");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
@@ -167,8 +167,8 @@ class ContinuousBackupTest {
     source.awaitPoint(gids.getLast());
     long exported = gids.get(2);
     group.archive.service.handle(
-        TwinGroup.OPERATOR, new Command.OpenExport("vol0", exported, "then", true));
-    WaitingClient client = new WaitingClient(group.archive.endpoint.export("then"));
+        InMemoryGroup.OPERATOR, new Command.OpenExport("vol0", exported, "then", true));
+    BlockingExportClient client = new BlockingExportClient(group.archive.endpoint.export("then"));
     assertThat(client.read(0, BYTES / 2))
         .isEqualTo(Arrays.copyOf(source.history.get(exported), BYTES / 2));
     apply("run/apply1", gids.get(1));
@@ -180,23 +180,23 @@ class ContinuousBackupTest {
     System.arraycopy(bytes, 0, expected, 512, bytes.length);
     assertThat(client.read(0, BYTES)).isEqualTo(expected);
     assertThatThrownBy(() -> apply("run/apply3", gids.get(3))).hasMessageContaining("held");
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     while (group.archive.endpoint.export("then") == null) Thread.onSpinWait();
-    client = new WaitingClient(group.archive.endpoint.export("then"));
+    client = new BlockingExportClient(group.archive.endpoint.export("then"));
     assertThat(client.read(0, BYTES)).isEqualTo(expected);
     source.assertRestored(exported);
   }
 
   private void apply(String operation, long gid) throws Exception {
     Optional<SignedContent> grant =
-        Optional.of(TwinGroup.grant("apply", Long.toString(gid), operation));
+        Optional.of(InMemoryGroup.grant("apply", Long.toString(gid), operation));
     group.archive.start(operation, 3, new Work.Apply(gid, grant));
   }
 
   @Test
   void aSnapshotOfAVolumeThatNoArchiveFollowsIsRefused() throws Exception {
     group.storage.start("run/snapshot", 0, new Work.Snapshot(Optional.empty()));
-    assertThat(TwinGroup.refusal(group.storage.await("run/snapshot")))
+    assertThat(InMemoryGroup.errorCode(group.storage.await("run/snapshot")))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
   }
 
@@ -211,7 +211,7 @@ class ContinuousBackupTest {
     source.snapshot("run/large");
     source.write(20);
     source.snapshot("run/later");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
@@ -221,7 +221,7 @@ class ContinuousBackupTest {
     source.write(20);
     long before = source.backUp("run/full");
     source.resize(2 * BYTES, 2, BY_P0);
-    while (group.points().getLast().gid() == before) TwinGroup.pause();
+    while (group.points().getLast().gid() == before) InMemoryGroup.pause();
     long gid = group.points().getLast().gid();
     source.history.put(gid, source.model.clone());
     source.awaitPoint(gid);
@@ -237,17 +237,17 @@ class ContinuousBackupTest {
       source.write(20);
       source.snapshot("run/snapshot" + i);
     }
-    source.awaitPoint(source.newest());
-    group.archive.die();
+    source.awaitPoint(source.newestGid());
+    group.archive.kill();
     for (String name : List.of("metadata", "metadata-copy"))
       group.archive.disk.directory("/state/volumes/vol0").delete(name);
     group.archive.start();
-    group.archive.start("add/again", 3, TwinGroup.add(source.record(1, BYTES, BY_P0)));
+    group.archive.start("add/again", 3, InMemoryGroup.addWork(source.record(1, BYTES, BY_P0)));
     assertThat(group.archive.await("add/again").state()).isEqualTo(OperationReport.State.DONE);
     source.write(20);
     source.snapshot("run/after");
-    source.awaitPoint(source.newest());
-    group.archive.dieAndStart();
+    source.awaitPoint(source.newestGid());
+    group.archive.killAndRestart();
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
@@ -259,22 +259,22 @@ class ContinuousBackupTest {
     source.snapshot("run/one");
     source.write(20);
     source.snapshot("run/two");
-    source.awaitPoint(source.newest());
-    group.archive.die();
+    source.awaitPoint(source.newestGid());
+    group.archive.kill();
     String diffs = "/state/volumes/vol0/diffs";
     for (String name : group.archive.disk.directory(diffs).list())
       if (name.endsWith(".side"))
         group.archive.disk.failReads(diffs + "/" + name, 0, Long.MAX_VALUE);
     group.archive.start();
     assertThat(missing()).contains("it cannot be read yet");
-    group.archive.disk.healFaults();
-    source.awaitPoint(source.newest());
+    group.archive.disk.clearFaults();
+    source.awaitPoint(source.newestGid());
     for (long gid : source.history.keySet()) source.assertRestored(gid);
-    while (!missing().isEmpty()) TwinGroup.pause();
+    while (!missing().isEmpty()) InMemoryGroup.pause();
   }
 
   private String missing() throws Exception {
-    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.OperationReport.State;
@@ -25,11 +25,12 @@ class CrashLoopTest {
   private static final String TARGET = "/restore/deadly";
 
   /** A delay never expires on its own. */
-  private final JumpingTime time = new JumpingTime(FasterTime.patient(1, Duration.ofSeconds(10)));
+  private final JumpingClockEnv time =
+      new JumpingClockEnv(AcceleratedEnv.withoutLongTimeouts(1, Duration.ofSeconds(10)));
 
-  @RegisterExtension final TwinGroup group = new TwinGroup(time);
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup(time);
 
-  private final TwinGroup.Server archive = group.archive;
+  private final InMemoryGroup.Server archive = group.archive;
   private final Semaphore reached = new Semaphore(0);
   private byte[] content;
   private long gid;
@@ -49,7 +50,7 @@ class CrashLoopTest {
 
   private void dieThere() throws InterruptedException {
     reached.acquire();
-    archive.die();
+    archive.kill();
     reached.drainPermits();
   }
 
@@ -58,7 +59,7 @@ class CrashLoopTest {
     content = group.addVolume(MIB, 1);
     gid = group.backUp("backup", 2).gid();
     stopAt(operation -> operation.startsWith("write") && operation.contains(TARGET));
-    archive.start("deadly", 0, TwinGroup.restore(gid, TARGET), RUN);
+    archive.start("deadly", 0, InMemoryGroup.restoreWork(gid, TARGET), RUN);
   }
 
   private void dieThreeTimes() throws Exception {
@@ -70,17 +71,17 @@ class CrashLoopTest {
   }
 
   @Test
-  void theOperationSaysWhyItWaitsAfterThreeCrashesAndOthersAreServed() throws Exception {
+  void theOperationReportsItsWaitReasonAfterThreeCrashesAndOthersAreServed() throws Exception {
     dieThreeTimes();
 
     assertThat(archive.awaitWaiting("deadly"))
         .contains("a0 crashed 3 times in a row", "the next attempt is at");
     assertThat(archive.service.delayedWork())
         .singleElement()
-        .satisfies(one -> assertThat(one.work().name()).isEqualTo(RUN.workflowId()));
-    assertThat(group.restored("other", gid, "/restore/other")).isEqualTo(content);
+        .satisfies(work -> assertThat(work.work().name()).isEqualTo(RUN.workflowId()));
+    assertThat(group.restoreAndRead("other", gid, "/restore/other")).isEqualTo(content);
     assertThat(archive.cancel("deadly").state()).isEqualTo(State.CANCELLED);
-    LoggedSource.await(() -> archive.service.delayedWork().isEmpty());
+    LoggedVolumeFixture.await(() -> archive.service.delayedWork().isEmpty());
     assertThat(reached.availablePermits()).as("attempts after the third death").isZero();
   }
 
@@ -89,11 +90,11 @@ class CrashLoopTest {
     dieThreeTimes();
     archive.awaitWaiting("deadly");
     stopAt(_ -> false);
-    time.pass(Duration.ofSeconds(15));
-    archive.dieAndStart();
+    time.advance(Duration.ofSeconds(15));
+    archive.killAndRestart();
 
     assertThat(archive.await("deadly").state()).isEqualTo(State.DONE);
-    assertThat(TwinGroup.read(archive.disk, TARGET)).isEqualTo(content);
+    assertThat(InMemoryGroup.read(archive.disk, TARGET)).isEqualTo(content);
   }
 
   @Test
@@ -101,7 +102,7 @@ class CrashLoopTest {
     dieThreeTimes();
     stopAt(_ -> false);
     archive.service.stop();
-    archive.dieAndStart();
+    archive.killAndRestart();
 
     assertThat(archive.await("deadly").state()).isEqualTo(State.DONE);
   }
@@ -132,12 +133,12 @@ class CrashLoopTest {
   void aCancelledApplyThatHasChangedItsImageIsFinishedByTheNextOne() throws Exception {
     group.start();
     group.proxy.start();
-    LoggedSource source = new LoggedSource(group, 2 * MIB);
+    LoggedVolumeFixture source = new LoggedVolumeFixture(group, 2 * MIB);
     source.add(ShippingSettings.defaults(List.of("p0")));
     source.backUp("backup");
     source.fill();
     source.snapshot("wanted");
-    long wanted = source.newest();
+    long wanted = source.newestGid();
     source.awaitPoint(wanted);
     stopAt(operation -> operation.startsWith("flush") && operation.contains(".raw"));
     archive.start("apply", 3, apply(wanted, "first"), RUN);
@@ -155,6 +156,7 @@ class CrashLoopTest {
   }
 
   private static Work apply(long gid, String nonce) {
-    return new Work.Apply(gid, Optional.of(TwinGroup.grant("apply", Long.toString(gid), nonce)));
+    return new Work.Apply(
+        gid, Optional.of(InMemoryGroup.grant("apply", Long.toString(gid), nonce)));
   }
 }

@@ -15,7 +15,7 @@ import io.backstay.model.WriteLogConfig;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class FlowRegressionTest {
   private static final int MIB = 1 << 20;
   private static final int BYTES = MIB;
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
 
   private VolumeRecord record;
 
@@ -47,7 +47,7 @@ class FlowRegressionTest {
     group.start();
     group.proxy.start();
     group.otherArchive.start(); // the storage asks all archives whether the volume is new
-    Reply.DefaultPaths own = group.ownPlace();
+    Reply.DefaultPaths own = group.defaultPaths();
     record =
         VolumeRecord.builder()
             .version(1)
@@ -58,15 +58,15 @@ class FlowRegressionTest {
             .storage("s0")
             .archives(List.of("a0", "a1"))
             .primary("a0")
-            .log(Optional.of(Brief.logPlan(own.log(), 32 * MIB, MIB)))
+            .log(Optional.of(RecordFixtures.writeLogConfig(own.log(), 32 * MIB, MIB)))
             .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
             .build();
-    Work add = TwinGroup.add(record);
+    Work add = InMemoryGroup.addWork(record);
     group.archive.start("add/a0", 1, add);
     group.archive.await("add/a0");
     group.storage.start("add/s0", 1, add);
     group.storage.await("add/s0");
-    group.otherArchive.die();
+    group.otherArchive.kill();
   }
 
   /**
@@ -93,7 +93,8 @@ class FlowRegressionTest {
   void theFutureTargetAssignsDifferentGids() throws Exception {
     WriteLogConfig log = record.log().orElseThrow();
     var standbys = List.of(new Standby("s1", "/data", log, null, true));
-    group.archive.start("set", 1, TwinGroup.set(record.withStandbys(standbys).withVersion(2)));
+    group.archive.start(
+        "set", 1, InMemoryGroup.setVolumeWork(record.withStandbys(standbys).withVersion(2)));
     group.archive.await("set");
     var agreed =
         (Reply.SessionNegotiated)
@@ -136,31 +137,32 @@ class FlowRegressionTest {
     LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     write(volume);
     group.archive.disk.failWrites("/state/volumes/vol0/image-000000.raw", 0, BYTES);
-    group.storage.start("run/first", 2, group.backup());
-    while (!metadata().path("partial").isObject()) TwinGroup.pause();
+    group.storage.start("run/first", 2, group.backupWork());
+    while (!metadata().path("partial").isObject()) InMemoryGroup.pause();
     group.storage.cancel("run/first");
     group.storage.await("run/first");
-    group.archive.die();
-    group.archive.disk.healFaults();
+    group.archive.kill();
+    group.archive.disk.clearFaults();
     write(volume);
     long lost = volume.cut().gid();
-    while (sentGid() < lost) TwinGroup.pause();
-    group.proxy.die();
+    while (sentGid() < lost) InMemoryGroup.pause();
+    group.proxy.kill();
     group.proxy.loseDisk();
     group.proxy.start();
     group.archive.start();
     write(volume);
     long behind = volume.cut().gid();
-    while (!arrived("-%d.wdiff".formatted(behind))) TwinGroup.pause();
+    while (!arrived("-%d.wdiff".formatted(behind))) InMemoryGroup.pause();
     group.backUp("run/second", 3);
     long last = volume.cut().gid();
-    while (group.points().stream().noneMatch(point -> point.gid() == last)) TwinGroup.pause();
+    while (group.points().stream().noneMatch(point -> point.gid() == last)) InMemoryGroup.pause();
   }
 
   /** The newest gid that a proxy has, as far as the storage knows. */
   private long sentGid() throws Exception {
     var volumes =
-        (Reply.Volumes) group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+        (Reply.Volumes)
+            group.storage.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return volumes.volumes().getFirst().log().orElseThrow().shipping().orElseThrow().sent().stream()
         .mapToLong(Cut::gid)
         .findFirst()

@@ -16,13 +16,13 @@ import org.junit.jupiter.api.Timeout;
 
 /** Rule R2: neighbouring diffs are sent as one if requested. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class FoldedReplicationTest extends TwoArchives {
+class FoldedReplicationTest extends ReplicationFixture {
   /** Automatic points, as the storage makes them every few seconds. */
   private void cuts(int many) throws Exception {
     for (int i = 0; i < many; i++) {
       int before = group.points().size();
       source.write(5);
-      LoggedSource.await(() -> group.points().size() > before);
+      LoggedVolumeFixture.await(() -> group.points().size() > before);
     }
   }
 
@@ -42,49 +42,49 @@ class FoldedReplicationTest extends TwoArchives {
     for (long gid : gids(replicas())) {
       String path = "/restore/first" + gid;
       if (!source.history.containsKey(gid))
-        source.history.put(gid, group.restored("first" + gid, gid, path));
+        source.history.put(gid, group.restoreAndRead("first" + gid, gid, path));
     }
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   @Test
   void onlyRetainedPointsAreReplicated() throws Exception {
-    begin();
-    assertThat(folded().method()).isEqualTo(ReplicationMethod.FULL);
+    setUp();
+    assertThat(runFoldedReplication().method()).isEqualTo(ReplicationMethod.FULL);
     cuts(2);
-    snapshots(1);
+    takeSnapshots(1);
     cuts(3);
-    snapshots(1);
+    takeSnapshots(1);
     List<Long> passing = passing();
     long held = passing.get(passing.size() - 2);
     group.archive.service.handle(
-        TwinGroup.WORKER, new Command.TakeHold("export", "vol0", held, Duration.ofHours(1)));
+        InMemoryGroup.WORKER, new Command.TakeHold("export", "vol0", held, Duration.ofHours(1)));
     int before = replicas().size();
-    assertThat(folded().method()).isEqualTo(ReplicationMethod.DIFFS);
+    assertThat(runFoldedReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).contains(held).containsAll(source.history.keySet());
     assertThat(replicas()).hasSize(before + 3);
     assertSame();
-    snapshots(2);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    takeSnapshots(2);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertSame();
   }
 
   @Test
   void aBrokenConnectionLosesNoPoint() throws Exception {
-    begin();
-    replicated();
+    setUp();
+    runReplication();
     for (int i = 0; i < 3; i++) {
       cuts(1);
-      snapshots(1);
+      takeSnapshots(1);
     }
     AtomicInteger taken = new AtomicInteger();
     group.otherArchive.saying =
-        said -> {
-          if (said instanceof Message.WdiffVerdict verdict
+        message -> {
+          if (message instanceof Message.WdiffVerdict verdict
               && verdict.verdict() == Verdict.ACCEPT
               && taken.incrementAndGet() == 2) group.wire.cut("a0", "a1", new Random(1));
         };
-    folded();
+    runFoldedReplication();
     assertThat(taken.get()).isGreaterThan(3);
     assertThat(gids(replicas())).containsAll(source.history.keySet());
     assertSame();
@@ -93,17 +93,17 @@ class FoldedReplicationTest extends TwoArchives {
   /** The diffs from the log come after the gap. */
   @Test
   void aGapOfASynchronousArchiveIsClosed() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    group.otherArchive.die();
+    group.otherArchive.kill();
     cuts(3);
-    goBy(record.withReplica("a1"));
-    LoggedSource.await(() -> spooled() == 0);
-    goBy(record.withArchive("a1"));
+    applyRecord(record.withReplica("a1"));
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    applyRecord(record.withArchive("a1"));
     group.otherArchive.start();
     cuts(2);
-    LoggedSource.await(() -> spooled() == 0);
-    assertThat(folded().method()).isEqualTo(ReplicationMethod.DIFFS);
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    assertThat(runFoldedReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertSame();
   }
 }

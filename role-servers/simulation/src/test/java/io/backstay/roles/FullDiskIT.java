@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
@@ -36,8 +36,8 @@ class FullDiskIT {
   /** Data in flight when the disk fills up. */
   private static final long IN_FLIGHT = 16L * MIB;
 
-  private final JumpingTime time = new JumpingTime(FasterTime.by(20));
-  private final TwinGroup group = new TwinGroup(time);
+  private final JumpingClockEnv time = new JumpingClockEnv(AcceleratedEnv.withFactor(20));
+  private final InMemoryGroup group = new InMemoryGroup(time);
   private int runs;
 
   @BeforeEach
@@ -49,7 +49,7 @@ class FullDiskIT {
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   private Directory others() {
@@ -86,7 +86,7 @@ class FullDiskIT {
     group.rewriteSource(BYTES, 2);
     leave(SPACE);
     group.storage.start("run/second", 3, work);
-    LoggedSource.await(() ->
+    LoggedVolumeFixture.await(() ->
         group
             .storage
             .watch("run/second")
@@ -103,8 +103,8 @@ class FullDiskIT {
     assertThat(done.state()).as("%s", done).isEqualTo(State.DONE);
     assertThat(done.bytesResent()).isLessThan(IN_FLIGHT);
     long gid = ((WorkResult.BackedUp) done.result().orElseThrow()).gid();
-    assertThat(group.restored("restore/second", gid, "/restore/second"))
-        .isEqualTo(TwinGroup.read(group.storage.disk, TwinGroup.SOURCE));
+    assertThat(group.restoreAndRead("restore/second", gid, "/restore/second"))
+        .isEqualTo(InMemoryGroup.read(group.storage.disk, InMemoryGroup.SOURCE));
   }
 
   @Test
@@ -114,14 +114,14 @@ class FullDiskIT {
 
   @Test
   void aFullBackupSparesTheReserveAndResumesWhereItStopped() throws Exception {
-    continues(group.backup());
+    continues(group.backupWork());
   }
 
   // ---- freeing space
 
   /** Makes points with this number of changes each, and fills the rest of the disk completely. */
-  private LoggedSource full(int points, int changes) throws Exception {
-    LoggedSource source = new LoggedSource(group, 8 * MIB);
+  private LoggedVolumeFixture full(int points, int changes) throws Exception {
+    LoggedVolumeFixture source = new LoggedVolumeFixture(group, 8 * MIB);
     group.proxy.start();
     source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
@@ -131,7 +131,7 @@ class FullDiskIT {
       source.write(changes);
       source.snapshotWithoutLabel("point" + i);
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     leave(0);
     return source;
   }
@@ -140,21 +140,21 @@ class FullDiskIT {
     String point = Long.toString(gid);
     return run(
         new Work.DeletePoint(
-            gid, Optional.of(TwinGroup.grant("delete-point", point, "nonce" + gid))));
+            gid, Optional.of(InMemoryGroup.grant("delete-point", point, "nonce" + gid))));
   }
 
   @Test
   void aPointIsRestoredFromAFullDisk() throws Exception {
-    LoggedSource source = full(4, 5);
+    LoggedVolumeFixture source = full(4, 5);
     String path = "/restore/elsewhere";
     done(
-        TwinGroup.restore(
-            source.newest(),
+        InMemoryGroup.restoreWork(
+            source.newestGid(),
             path,
             Optional.of(new Work.RestoreReceiver("s0", group.storage.address)),
             Work.OverwriteMode.ONLY_EMPTY,
             Optional.empty()));
-    assertThat(TwinGroup.read(group.storage.disk, path)).isEqualTo(source.model);
+    assertThat(InMemoryGroup.read(group.storage.disk, path)).isEqualTo(source.model);
   }
 
   @Test
@@ -171,32 +171,32 @@ class FullDiskIT {
   /** Rule G3. */
   @Test
   void diffsWaitAtTheProxyAndPointsCanBeDeletedWhenInodesRunOut() throws Exception {
-    group.archive.die();
+    group.archive.kill();
     group.archive.disk.inodes(500);
     group.archive.start();
-    LoggedSource source = full(4, 2);
+    LoggedVolumeFixture source = full(4, 2);
     others().delete("file");
     for (int i = 0; others().inodes().orElseThrow().free() > 0; i++)
       others().openForAppend("file" + i).close();
     source.write(2);
     source.snapshotWithoutLabel("waiting");
-    LoggedSource.await(() ->
+    LoggedVolumeFixture.await(() ->
         group
             .proxy
             .service
-            .handle(TwinGroup.OPERATOR, new Command.ListVolumes())
+            .handle(InMemoryGroup.OPERATOR, new Command.ListVolumes())
             .toString()
             .contains("free inodes"));
     assertThat(delete(gids().get(1)).state()).isEqualTo(State.DONE);
     for (int i = 0; i < 100; i++) others().delete("file" + i);
-    source.awaitPoint(source.newest());
-    source.assertRestored(source.newest());
+    source.awaitPoint(source.newestGid());
+    source.assertRestored(source.newestGid());
   }
 
   /** Regression test: the deletion waited for the space that it was meant to free. */
   @Test
   void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
-    LoggedSource source = full(4, 60);
+    LoggedVolumeFixture source = full(4, 60);
     List<Long> before = gids();
     // The storage server also creates restore points on a timer. This test knows the expected
     // contents only for the snapshots that it took itself, so it chooses among those.
@@ -204,17 +204,19 @@ class FullDiskIT {
     long first = snapshots.getFirst();
     long oldest = snapshots.get(2);
     group.archive.service.handle(
-        TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
+        InMemoryGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
     String kept = "%d-%d".formatted(first, oldest);
     OperationReport report =
-        run(new Work.Merge(first, oldest, Optional.of(TwinGroup.grant("merge", kept, "merge"))));
-    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(ErrorCode.TOO_SMALL);
+        run(
+            new Work.Merge(
+                first, oldest, Optional.of(InMemoryGroup.grant("merge", kept, "merge"))));
+    assertThat(InMemoryGroup.errorCode(report)).as("%s", report).isEqualTo(ErrorCode.TOO_SMALL);
     assertThat(report.error().orElseThrow().next()).contains("backstay apply");
     assertThat(gids()).isEqualTo(before);
 
     done(
         new Work.Apply(
-            oldest, Optional.of(TwinGroup.grant("apply", Long.toString(oldest), "apply"))));
+            oldest, Optional.of(InMemoryGroup.grant("apply", Long.toString(oldest), "apply"))));
     assertThat(gids()).isEqualTo(before.subList(before.indexOf(oldest), before.size()));
     assertThat(others().usableBytes()).isGreaterThan(MIB);
     others().delete("file");
@@ -226,7 +228,7 @@ class FullDiskIT {
     full(24, 60);
     List<Long> before = gids();
     done(
-        TwinGroup.setRetention(
+        InMemoryGroup.setRetentionWork(
             new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC), "retain"));
     done(new Work.Retain());
     List<Long> after = gids();
@@ -240,7 +242,7 @@ class FullDiskIT {
   @Test
   void aVolumeIsClearedOnAFullDisk() throws Exception {
     full(4, 5);
-    done(new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", "", "clear"))));
+    done(new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "clear"))));
     assertThat(others().usableBytes()).isGreaterThan(8L * MIB);
   }
 }

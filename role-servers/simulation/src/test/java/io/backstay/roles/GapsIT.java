@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
@@ -22,10 +22,10 @@ import org.junit.jupiter.api.Timeout;
  * after the gap are correct (rule H1).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class GapsIT extends TornLog {
+class GapsIT extends LogGapFixture {
   @Test
   void theGapFromALogOverflowIsClosed() throws Exception {
-    group.proxy.die();
+    group.proxy.kill();
     while (source.logInfo().discarded().isEmpty()) source.putRandom(MIB, 4 * MIB);
     group.proxy.start();
     catchUp();
@@ -39,28 +39,28 @@ class GapsIT extends TornLog {
     String state = new String(own.read("log-state"), StandardCharsets.UTF_8);
     Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
     assertThat(tail.find()).isTrue();
-    group.storage.die();
-    group.storage.disk.sharedMemories().delete(tail.group(1));
+    group.storage.kill();
+    group.storage.disk.sharedMemoryStore().delete(tail.group(1));
     group.storage.start();
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     source.fill();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
+    assertThat(InMemoryGroup.errorCode(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   @Test
   void theGapFromARolledBackStorageIsClosed() throws Exception {
     byte[] copied = source.model.clone();
-    group.storage.die();
+    group.storage.kill();
     MemoryDisk copy = group.storage.disk.copy();
     group.storage.start();
     writeAndTakeASnapshot();
-    group.storage.die();
+    group.storage.kill();
     group.storage.disk = copy;
     source.model = copied;
     group.storage.start();
     source.write(20);
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
+    assertThat(InMemoryGroup.errorCode(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     runs++;
     catchUp();
@@ -77,8 +77,8 @@ class GapsIT extends TornLog {
       source.snapshot("run/late" + i);
     }
     // The storage has released their log.
-    LoggedSource.await(
-        () -> source.shipping().sent().stream().anyMatch(cut -> cut.gid() >= source.newest()));
+    LoggedVolumeFixture.await(
+        () -> source.shipping().sent().stream().anyMatch(cut -> cut.gid() >= source.newestGid()));
     String spool = "/state/volumes/vol0/spool";
     String first =
         group.proxy.disk.directory(spool).list().stream()
@@ -87,8 +87,9 @@ class GapsIT extends TornLog {
             .orElseThrow();
     group.proxy.disk.failReads(spool + "/" + first, 0, Long.MAX_VALUE);
     group.wire.heal("p0", "a0");
-    LoggedSource.await(() -> group.proxy.disk.directory(spool).list().contains("damaged-" + first));
-    long lost = source.newest();
+    LoggedVolumeFixture.await(
+        () -> group.proxy.disk.directory(spool).list().contains("damaged-" + first));
+    long lost = source.newestGid();
     source.write(20);
     catchUp();
     for (long gid = lost - 2; gid <= lost; gid++) source.history.remove(gid);
@@ -111,7 +112,7 @@ class GapsIT extends TornLog {
   @Test
   void aHashBackupNeedsNoMoreThanTwoBuffers() throws Exception {
     group.archive.buffers = 2;
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     reset();
     source.write(20);
     catchUp();
@@ -129,7 +130,7 @@ class GapsIT extends TornLog {
     source.write(20);
     catchUp();
     assertAllRestored();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertAllRestored();
   }
 }

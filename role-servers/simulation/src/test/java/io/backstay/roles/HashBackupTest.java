@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
@@ -27,12 +27,12 @@ class HashBackupTest {
   private static final int BYTES = 12 * MIB;
   private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
 
-  private TwinGroup group;
-  private LoggedSource source;
+  private InMemoryGroup group;
+  private LoggedVolumeFixture source;
 
   private void begin() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
-    source = new LoggedSource(group, BYTES);
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+    source = new LoggedVolumeFixture(group, BYTES);
     group.start();
     group.proxy.start();
     source.add(ShippingSettings.defaults(List.of("p0")));
@@ -40,12 +40,12 @@ class HashBackupTest {
     source.backUp("run/full");
     source.write(20);
     source.snapshot("run/before");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
   }
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   /** The log since the newest snapshot is lost before an archive gets it. */
@@ -76,7 +76,7 @@ class HashBackupTest {
   @Test
   void aVolumeWhoseLogWasLostIsProtectedAgainAndKeepsItsPoints() throws Exception {
     begin();
-    long before = source.newest();
+    long before = source.newestGid();
     source.putRandom(3 * MIB + 4096, 8192);
     source.put(5 * MIB, new byte[MIB]);
     loseTheLog();
@@ -86,12 +86,12 @@ class HashBackupTest {
     assertThat(result.bytesSent()).isLessThanOrEqualTo(2 * MIB);
     source.write(20);
     source.snapshot("run/after");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     assertThat(group.points())
         .extracting(Point::gid)
-        .contains(before, result.gid(), source.newest());
+        .contains(before, result.gid(), source.newestGid());
     assertAllRestored();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertAllRestored();
   }
 
@@ -107,8 +107,8 @@ class HashBackupTest {
     source.putRandom(5 * MIB, 4096);
     List<String> order = Collections.synchronizedList(new ArrayList<>());
     group.archive.saying =
-        said -> {
-          switch (said) {
+        message -> {
+          switch (message) {
             case Message.ImageResume resume ->
                 order.add("begin cut " + resume.begin().orElseThrow().gid());
             case Message.ImageHashes _ -> {
@@ -129,8 +129,8 @@ class HashBackupTest {
 
   private static long gid(List<String> order, String what) {
     return order.stream()
-        .filter(one -> one.startsWith(what))
-        .map(one -> Long.parseLong(one.substring(what.length())))
+        .filter(event -> event.startsWith(what))
+        .map(event -> Long.parseLong(event.substring(what.length())))
         .findFirst()
         .orElseThrow();
   }
@@ -148,7 +148,7 @@ class HashBackupTest {
   void anUnbrokenLogNeedsNoHashBackup() throws Exception {
     begin();
     OperationReport report = hash("run/hash", 3);
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.LOG_INTACT);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   /**
@@ -158,7 +158,7 @@ class HashBackupTest {
   @Test
   void mergesAndAppliesRespectTheHashBackup() throws Exception {
     begin();
-    long before = source.newest();
+    long before = source.newestGid();
     source.write(30);
     loseTheLog();
     caughtUp("run/hash", 3);
@@ -166,8 +166,8 @@ class HashBackupTest {
       source.write(20);
       source.snapshot("run/after" + i);
     }
-    source.awaitPoint(source.newest());
-    long newest = source.newest();
+    source.awaitPoint(source.newestGid());
+    long newest = source.newestGid();
     merge(0, newest);
     assertThat(group.points()).extracting(Point::gid).contains(before, newest);
     assertAllRestored();
@@ -176,22 +176,24 @@ class HashBackupTest {
     source.assertRestored(newest);
     source.write(20);
     source.snapshot("run/last");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     assertAllRestored();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertAllRestored();
   }
 
   private void merge(long from, long to) throws Exception {
     archived(
         "merge/" + to,
-        new Work.Merge(from, to, Optional.of(TwinGroup.grant("merge", from + "-" + to, "m" + to))));
+        new Work.Merge(
+            from, to, Optional.of(InMemoryGroup.grant("merge", from + "-" + to, "m" + to))));
   }
 
   private void apply(long gid) throws Exception {
     archived(
         "apply/" + gid,
-        new Work.Apply(gid, Optional.of(TwinGroup.grant("apply", Long.toString(gid), "a" + gid))));
+        new Work.Apply(
+            gid, Optional.of(InMemoryGroup.grant("apply", Long.toString(gid), "a" + gid))));
   }
 
   private void archived(String operation, Work work) throws Exception {

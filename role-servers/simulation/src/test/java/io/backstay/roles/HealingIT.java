@@ -12,7 +12,7 @@ import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.Directory;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Damaged data at one archive is replaced with data from another (rule P19). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class HealingIT extends TwoArchives {
+class HealingIT extends ReplicationFixture {
   private static final String VOLUME = "/state/volumes/vol0/";
   private static final String IMAGE = VOLUME + "image-000000.raw";
   private static final String SUMS = VOLUME + "image-000000.sums";
@@ -37,9 +37,9 @@ class HealingIT extends TwoArchives {
 
   @Override
   @BeforeEach
-  void begin() throws Exception {
-    super.begin();
-    replicated();
+  void setUp() throws Exception {
+    super.setUp();
+    runReplication();
   }
 
   /** The newest diff with some data that both archives have. */
@@ -47,7 +47,9 @@ class HealingIT extends TwoArchives {
     Directory mine = group.archive.disk.directory(VOLUME + "diffs");
     List<String> others = group.otherArchive.disk.directory(VOLUME + "diffs").list();
     List<String> common =
-        mine.list().stream().filter(it -> it.endsWith(".wdiff") && others.contains(it)).toList();
+        mine.list().stream()
+            .filter(file -> file.endsWith(".wdiff") && others.contains(file))
+            .toList();
     for (String name : common.reversed())
       if (mine.read(name).length > IN_A_PAYLOAD) return VOLUME + "diffs/" + name;
     throw new AssertionError("no diff of both in " + common);
@@ -64,13 +66,13 @@ class HealingIT extends TwoArchives {
   }
 
   private Optional<ReportedProblem> error() throws Exception {
-    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().problems().stream().findFirst();
   }
 
   /** Any known damage to the data that new points need. */
   private Optional<String> damage() throws Exception {
-    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().damage();
   }
 
@@ -85,11 +87,12 @@ class HealingIT extends TwoArchives {
   @Test
   void damagedDiffsAndImagesAreRepairedFromTheOtherArchive() throws Exception {
     String diff = commonDiff();
-    group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
-    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
-    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
+    group.archive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
+    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
+    group.archive.disk.flipBit(IMAGE, 11 * InMemoryGroup.MIB, 7);
     long newest = group.points().getLast().gid();
-    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(run(new Work.Verify(newest, 0))))
+        .isEqualTo(ErrorCode.CORRUPT);
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.DAMAGED);
     assertThat(error().orElseThrow().found())
         .startsWith("stored data on a0 is damaged")
@@ -103,31 +106,31 @@ class HealingIT extends TwoArchives {
     assertAllAreRight();
     assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
         .isZero();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertAllAreRight();
   }
 
   /** The apply gives the image a later time, but it is not a new backup. */
   @Test
   void anApplyDoesNotHideKnownDamage() throws Exception {
-    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
+    group.archive.disk.flipBit(IMAGE, 11 * InMemoryGroup.MIB, 7);
     long first = group.points().getFirst().gid();
     assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
-    group.archive.disk.rot(
-        IMAGE, 11 * TwinGroup.MIB, 7); // Undo the damage, or the apply might notice it.
-    snapshots(1);
-    long gid = replicated().gid();
-    SignedContent grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
-    done(group.archive, new Work.Apply(gid, Optional.of(grant)), 100);
+    group.archive.disk.flipBit(
+        IMAGE, 11 * InMemoryGroup.MIB, 7); // Undo the damage, or the apply might notice it.
+    takeSnapshots(1);
+    long gid = runReplication().gid();
+    SignedContent grant = InMemoryGroup.grant("apply", Long.toString(gid), "apply");
+    runToCompletion(group.archive, new Work.Apply(gid, Optional.of(grant)), 100);
     assertThat(damage()).isPresent();
   }
 
   @Test
   void dataDamagedAtBothArchivesIsReportedAndLeftAlone() throws Exception {
     String diff = commonDiff();
-    group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
-    group.otherArchive.disk.rot(diff, IN_A_PAYLOAD, 3);
-    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    group.archive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
+    group.otherArchive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
+    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     OperationReport report = run(new HealRequest("a1"));
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.REFUSED);
     assertThat(report.error().orElseThrow().found())
@@ -138,7 +141,7 @@ class HealingIT extends TwoArchives {
     assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.DONE);
   }
 
-  private void delete(TwinGroup.Server server, String path) throws Exception {
+  private void delete(InMemoryGroup.Server server, String path) throws Exception {
     Directory directory = server.disk.directory(path.substring(0, path.lastIndexOf('/')));
     directory.delete(name(path));
     directory.sync();
@@ -149,7 +152,7 @@ class HealingIT extends TwoArchives {
     return VOLUME
         + "diffs/"
         + group.archive.disk.directory(VOLUME + "diffs").list().stream()
-            .filter(it -> it.matches("\\d+-%d-\\d+\\.side".formatted(gid)))
+            .filter(file -> file.matches("\\d+-%d-\\d+\\.side".formatted(gid)))
             .findFirst()
             .orElseThrow();
   }
@@ -174,11 +177,11 @@ class HealingIT extends TwoArchives {
 
   private void assertDamaged(long gid, String file) throws Exception {
     OperationReport report = run(new Work.Verify(gid, 0));
-    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(report)).as("%s", report).isEqualTo(ErrorCode.CORRUPT);
     assertThat(report.error().orElseThrow().found()).contains(name(file));
   }
 
-  private void deleteSums(TwinGroup.Server server) throws Exception {
+  private void deleteSums(InMemoryGroup.Server server) throws Exception {
     for (String file : List.of(SUMS, SUMS + "-copy")) delete(server, file);
   }
 
@@ -197,11 +200,11 @@ class HealingIT extends TwoArchives {
     group.archive.saying = _ -> client.write();
     source.backUp("run/written");
     client.stop();
-    snapshots(1);
-    replicated();
+    takeSnapshots(1);
+    runReplication();
     String image = VOLUME + "image-000001.raw";
     for (long offset = 0; offset < BYTES; offset += Payload.CHECKSUM_BLOCK)
-      group.archive.disk.rot(image, offset + 1000, 1);
+      group.archive.disk.flipBit(image, offset + 1000, 1);
     OperationReport healed = run(new HealRequest("a1"));
     assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
     assertAllAreRight();
@@ -227,11 +230,13 @@ class HealingIT extends TwoArchives {
   void aDiffThatCannotBeReadIsReplicatedAgain() throws Exception {
     delete(group.archive, sidecarOf(commonDiff()));
     long newest = replicas().getLast().gid();
-    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(run(new Work.Verify(newest, 0))))
+        .isEqualTo(ErrorCode.CORRUPT);
     OperationReport report = run(new HealRequest("a1"));
     assertThat(report.error().orElseThrow().next())
         .contains("backstay replicate vol0 --to a0 --archive a1");
-    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    runToCompletion(
+        group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(error()).isEmpty();
     assertAllAreRight();
@@ -243,28 +248,29 @@ class HealingIT extends TwoArchives {
     long first = group.points().getFirst().gid();
     deleteSums(group.archive);
     deleteSums(group.otherArchive);
-    assertThat(TwinGroup.refusal(run(new Work.Verify(first, 0)))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(run(new Work.Verify(first, 0))))
+        .isEqualTo(ErrorCode.CORRUPT);
     assertThat(damage().orElseThrow()).contains("image-000000.sums");
-    assertThat(TwinGroup.refusal(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.NOT_HEALED);
     source.backUp("run/full2");
     assertThat(error()).isEmpty();
     assertThat(run(new VerifySourceRequest(0)).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(error()).as("of points that nothing can heal").isEmpty();
-    snapshots(1);
-    source.assertRestored(source.newest());
+    takeSnapshots(1);
+    source.assertRestored(source.newestGid());
   }
 
   /** The older points stay at their archive. The other archive gets the newest one. */
   @Test
   void anEmptyArchiveIsFilledFromOneThatHasDamagedPoints() throws Exception {
-    group.archive.disk.rot(commonDiff(), IN_A_PAYLOAD, 1);
-    group.otherArchive.die();
+    group.archive.disk.flipBit(commonDiff(), IN_A_PAYLOAD, 1);
+    group.otherArchive.kill();
     group.otherArchive.loseDisk();
     group.otherArchive.start();
-    done(group.otherArchive, TwinGroup.add(record), 40);
-    Work replicate = Brief.replicate("a1", 0);
-    assertThat(TwinGroup.refusal(run(replicate))).isEqualTo(ErrorCode.CORRUPT);
+    runToCompletion(group.otherArchive, InMemoryGroup.addWork(record), 40);
+    Work replicate = RecordFixtures.replicate("a1", 0);
+    assertThat(InMemoryGroup.errorCode(run(replicate))).isEqualTo(ErrorCode.CORRUPT);
     source.backUp("run/full2");
     OperationReport report = run(replicate);
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
@@ -276,32 +282,33 @@ class HealingIT extends TwoArchives {
   void aDiffThatLostItsSidecarIsRecoveredFromTheOtherArchive() throws Exception {
     String diff = commonDiff();
     delete(group.archive, sidecarOf(diff));
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     long newest = replicas().getLast().gid();
     assertThat(gids(group.points())).doesNotContain(newest);
-    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    runToCompletion(
+        group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(gids(group.points())).contains(newest);
     assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
         .isZero();
     assertAllAreRight();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertAllAreRight();
   }
 
   /** If no other archive can help, the source still has the data of the newest state. */
   @Test
   void aHashBackupCreatesCorrectNewPoints() throws Exception {
-    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     long old = group.points().getFirst().gid();
     assertThat(damage()).isEmpty();
-    assertThat(TwinGroup.refusal(run(new Work.Verify(old, 0))))
+    assertThat(InMemoryGroup.errorCode(run(new Work.Verify(old, 0))))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertThat(damage().orElseThrow()).contains("point %d of vol0 is damaged".formatted(old));
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
-    long gid = ((WorkResult.BackedUp) done(group.storage, backup, 30)).gid();
+    long gid = ((WorkResult.BackedUp) runToCompletion(group.storage, backup, 30)).gid();
     source.awaitPoint(gid);
-    snapshots(1);
-    source.assertRestored(source.newest());
+    takeSnapshots(1);
+    source.assertRestored(source.newestGid());
     assertThat(damage()).isEmpty();
     assertThat(run(new Work.Verify(old, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
   }
@@ -309,8 +316,8 @@ class HealingIT extends TwoArchives {
   @Test
   void damageInAnOlderImageDoesNotAffectNewPoints() throws Exception {
     source.backUp("run/full2");
-    snapshots(1);
-    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    takeSnapshots(1);
+    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     long old = group.points().getFirst().gid();
     assertThat(run(new Work.Verify(old, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
     assertThat(damage()).isEmpty();

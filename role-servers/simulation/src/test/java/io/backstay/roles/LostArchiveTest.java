@@ -9,22 +9,22 @@ import org.junit.jupiter.api.Timeout;
 
 /** One of two archives has lost its files, and the log also has a gap (rule M2). */
 @Timeout(value = 60, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class LostArchiveTest extends TwoArchives {
+class LostArchiveTest extends ReplicationFixture {
   @BeforeEach
   void beginWithBoth() throws Exception {
-    begin();
+    setUp();
     synchronize();
   }
 
   @Test
   void theOtherArchiveGetsANewBackup() throws Exception {
-    group.otherArchive.die();
+    group.otherArchive.kill();
     group.otherArchive.loseDisk();
     group.otherArchive.start();
     group.storage.service.handle(
         OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     source.write(20);
-    done(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 100);
-    snapshots(1);
+    runToCompletion(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 100);
+    takeSnapshots(1);
   }
 }

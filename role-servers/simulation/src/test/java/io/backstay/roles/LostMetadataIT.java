@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * lost, and a hash backup protects the volume again (rule H1).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class LostMetadataIT extends TornLog {
+class LostMetadataIT extends LogGapFixture {
   private static final String DEVICE = "/dev/data";
   private static final List<String> MEMORY = List.of("metadata", "cuts", "log-state");
 
@@ -43,7 +43,8 @@ class LostMetadataIT extends TornLog {
 
   private Optional<ReportedProblem> error() throws Exception {
     Reply.Volumes volumes =
-        (Reply.Volumes) group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+        (Reply.Volumes)
+            group.storage.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return volumes.volumes().getFirst().problems().stream().findFirst();
   }
 
@@ -57,7 +58,7 @@ class LostMetadataIT extends TornLog {
     group.storage.start(
         "add/again",
         3,
-        TwinGroup.add(source.record(1, BYTES, ShippingSettings.defaults(List.of("p0")))));
+        InMemoryGroup.addWork(source.record(1, BYTES, ShippingSettings.defaults(List.of("p0")))));
     return group.storage.await("add/again");
   }
 
@@ -68,23 +69,23 @@ class LostMetadataIT extends TornLog {
       source.write(20);
       source.snapshot("run/late" + i);
     }
-    LoggedSource.await(
-        () -> source.shipping().sent().stream().anyMatch(cut -> cut.gid() >= source.newest()));
+    LoggedVolumeFixture.await(
+        () -> source.shipping().sent().stream().anyMatch(cut -> cut.gid() >= source.newestGid()));
   }
 
-  private void mendAndLetTheProxyGoOn() throws Exception {
+  private void repairAndResumeProxy() throws Exception {
     OperationReport report = hashBackup();
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
     group.wire.heal("p0", "a0");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     assertAllRestored();
   }
 
   private void loseCuts() throws Exception {
-    group.storage.die();
+    group.storage.kill();
     own().delete("cuts");
     group.storage.start();
-    LoggedSource.await(() -> error().isPresent());
+    LoggedVolumeFixture.await(() -> error().isPresent());
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
   }
@@ -104,7 +105,7 @@ class LostMetadataIT extends TornLog {
     reset();
     catchUp();
     source.write(20);
-    group.storage.die();
+    group.storage.kill();
     own().writeAtomically("cuts", old);
     group.storage.start();
     source.logInfo();
@@ -120,7 +121,7 @@ class LostMetadataIT extends TornLog {
   void aFlippedBitInTheNewestCutIsNotMistakenForARollback() throws Exception {
     writeAndTakeASnapshot();
     source.write(20);
-    group.storage.die();
+    group.storage.kill();
     byte[] cuts = own().read("cuts");
     cuts[cuts.length - 3] ^= 1;
     own().writeAtomically("cuts", cuts);
@@ -132,18 +133,18 @@ class LostMetadataIT extends TornLog {
 
   @Test
   void aDamagedLogStopsTheBackupAndAHashBackupClosesTheGap() throws Exception {
-    group.proxy.die();
+    group.proxy.kill();
     writeWithoutProxy();
     byte[] lost = new byte[4096];
     new Random(3).nextBytes(lost);
     source.put(0, lost);
     source.snapshot("run/damaged");
-    long never = source.newest();
-    String log = group.ownPlace().log();
-    int at = find(lost, TwinGroup.read(group.storage.disk, log));
-    group.storage.disk.rot(log, at + 100, 1);
+    long never = source.newestGid();
+    String log = group.defaultPaths().log();
+    int at = find(lost, InMemoryGroup.read(group.storage.disk, log));
+    group.storage.disk.flipBit(log, at + 100, 1);
     group.proxy.start();
-    LoggedSource.await(() -> source.logInfo().shipping().isEmpty());
+    LoggedVolumeFixture.await(() -> source.logInfo().shipping().isEmpty());
     source.history.remove(never);
     catchUp();
     assertAllRestored();
@@ -166,18 +167,18 @@ class LostMetadataIT extends TornLog {
   void diffsLeftAtAProxyAreNotMistakenForNewOnes() throws Exception {
     sendToTheProxyAlone();
     loseCuts();
-    mendAndLetTheProxyGoOn();
+    repairAndResumeProxy();
   }
 
   @Test
   void aVolumeWithoutMetadataIsAddedAgainAndItsLogContinues() throws Exception {
     source.write(20);
-    group.storage.die();
+    group.storage.kill();
     for (String name : List.of("metadata", "metadata-copy")) own().delete(name);
     group.storage.start();
     addAgain();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
+    assertThat(InMemoryGroup.errorCode(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   /** The log of its old cuts was already sent and released. */
@@ -187,22 +188,22 @@ class LostMetadataIT extends TornLog {
     for (String name : MEMORY) old.put(name, own().read(name));
     writeAndTakeASnapshot();
     sendToTheProxyAlone();
-    LoggedSource.await(() -> source.logInfo().usedBytes() == 0);
-    group.storage.die();
+    LoggedVolumeFixture.await(() -> source.logInfo().usedBytes() == 0);
+    group.storage.kill();
     for (String name : MEMORY) own().writeAtomically(name, old.get(name));
     group.storage.start();
     source.write(20);
-    LoggedSource.await(() -> !source.logInfo().protectedNow());
-    mendAndLetTheProxyGoOn();
+    LoggedVolumeFixture.await(() -> !source.logInfo().protectedNow());
+    repairAndResumeProxy();
   }
 
   /** The log is lost, too, with the writes that were not on the device yet. */
   @Test
   void aDeviceWithoutItsDirectoryIsAddedAgainUnchanged() throws Exception {
     source.write(20);
-    group.storage.die();
+    group.storage.kill();
     for (String name : own().list()) own().delete(name);
-    source.model = TwinGroup.read(group.storage.disk, DEVICE);
+    source.model = InMemoryGroup.read(group.storage.disk, DEVICE);
     group.storage.start();
     addAgain();
     catchUp();
@@ -210,13 +211,13 @@ class LostMetadataIT extends TornLog {
   }
 
   private void loseDirectory() throws Exception {
-    group.storage.die();
+    group.storage.kill();
     for (String name : own().list()) own().delete(name);
   }
 
   private void putDevice(byte[] content) throws Exception {
     try (BlockDevice device = group.storage.disk.devices().openWritable(DEVICE)) {
-      TwinGroup.write(device, content);
+      InMemoryGroup.write(device, content);
     }
   }
 
@@ -229,8 +230,8 @@ class LostMetadataIT extends TornLog {
     putDevice(old);
     group.storage.start();
     addAgain();
-    assertThat(source.logInfo().rolledBack().orElseThrow()).contains("gid " + source.newest());
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
+    assertThat(source.logInfo().rolledBack().orElseThrow()).contains("gid " + source.newestGid());
+    assertThat(InMemoryGroup.errorCode(hashBackup())).isEqualTo(ErrorCode.SOURCE_OUTDATED);
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     source.model = old;
     runs++;
@@ -240,12 +241,12 @@ class LostMetadataIT extends TornLog {
 
   /** Regression test: this waited forever. */
   @Test
-  void nothingIsDecidedIfNoArchiveCanTell() throws Exception {
+  void nothingIsDecidedIfNoArchiveCanAnswer() throws Exception {
     loseDirectory();
-    group.archive.die();
+    group.archive.kill();
     group.storage.start();
     OperationReport report = again();
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.WRONG_STATE);
     assertThat(report.error().orElseThrow().found()).contains("a0");
   }
 
@@ -253,11 +254,11 @@ class LostMetadataIT extends TornLog {
   @Test
   void theLoggedWritesSurviveTheLossOfAllSmallFiles() throws Exception {
     writeAndTakeASnapshot();
-    group.storage.die();
+    group.storage.kill();
     for (String name : own().list()) if (!name.equals("log-device")) own().delete(name);
     group.storage.start();
     addAgain();
-    LoggedSource.await(() -> error().isPresent());
+    LoggedVolumeFixture.await(() -> error().isPresent());
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     catchUp();
@@ -269,15 +270,15 @@ class LostMetadataIT extends TornLog {
   @EnumSource(FileDamage.class)
   void allWritesSurviveTheLossOfTheLogState(FileDamage damage) throws Exception {
     source.write(20);
-    group.storage.die();
-    damage.on(own(), "log-state");
+    group.storage.kill();
+    damage.applyTo(own(), "log-state");
     group.storage.start();
     assertAllRestored();
-    group.storage.die();
-    for (String name : List.of("log-state", "log-state-copy")) damage.on(own(), name);
+    group.storage.kill();
+    for (String name : List.of("log-state", "log-state-copy")) damage.applyTo(own(), name);
     group.storage.start();
     assertAllRestored();
-    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
+    assertThat(InMemoryGroup.errorCode(hashBackup())).isEqualTo(ErrorCode.LOG_INTACT);
   }
 
   @Test
@@ -286,7 +287,7 @@ class LostMetadataIT extends TornLog {
     source.write(20);
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
     group.storage.service.handle(OPERATOR, new Command.StopVolume("vol0"));
-    assertThat(TwinGroup.read(group.storage.disk, DEVICE)).isEqualTo(source.model);
+    assertThat(InMemoryGroup.read(group.storage.disk, DEVICE)).isEqualTo(source.model);
     group.storage.service.handle(OPERATOR, new Command.StartVolume("vol0"));
     assertThat(error()).isEmpty();
     assertAllRestored();
@@ -298,7 +299,7 @@ class LostMetadataIT extends TornLog {
     own().delete("log-device");
     source.write(20);
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     catchUp();
     assertAllRestored();
   }
@@ -311,8 +312,8 @@ class LostMetadataIT extends TornLog {
   @EnumSource(names = {"EMPTY", "HALF"})
   void allWritesSurviveTheLossOfHalfTheLog(FileDamage damage) throws Exception {
     source.write(20);
-    group.storage.die();
-    damage.on(own(), "log-device");
+    group.storage.kill();
+    damage.applyTo(own(), "log-device");
     group.storage.start();
     catchUp();
     assertAllRestored();

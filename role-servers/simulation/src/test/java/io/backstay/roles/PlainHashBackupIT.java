@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
@@ -13,7 +13,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
@@ -45,7 +45,7 @@ class PlainHashBackupIT {
   private static final int BLOCK = 64 << 10;
   private static final String IMAGE = "/state/volumes/vol0/image-000000.raw";
 
-  private final TwinGroup group = new TwinGroup();
+  private final InMemoryGroup group = new InMemoryGroup();
   private final Random random = new Random(3);
   private final Map<Long, byte[]> history = new HashMap<>();
   private byte[] content;
@@ -59,7 +59,7 @@ class PlainHashBackupIT {
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   private void change(int offset, int length) throws Exception {
@@ -71,25 +71,25 @@ class PlainHashBackupIT {
   private void put(int offset, byte[] bytes) throws Exception {
     System.arraycopy(bytes, 0, content, offset, bytes.length);
     ByteBuffer buffer = BufferPool.allocateAligned(bytes.length).put(bytes).flip();
-    try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
+    try (BlockDevice device = group.storage.disk.devices().openWritable(InMemoryGroup.SOURCE)) {
       device.write(offset, buffer);
       device.flush();
     }
   }
 
   private long full() throws Exception {
-    return kept(sent("a0", new Work.FullBackup("a0", group.archive.address, 0)));
+    return recordPoint(sent("a0", new Work.FullBackup("a0", group.archive.address, 0)));
   }
 
   private long hash() throws Exception {
-    return kept(hashed());
+    return recordPoint(hashed());
   }
 
   private WorkResult.BackedUp hashed() throws Exception {
     return sent("a0", new Work.HashBackup("a0", group.archive.address, 0));
   }
 
-  private long kept(WorkResult.BackedUp done) {
+  private long recordPoint(WorkResult.BackedUp done) {
     history.put(done.gid(), content.clone());
     return done.gid();
   }
@@ -98,7 +98,7 @@ class PlainHashBackupIT {
     return (WorkResult.BackedUp) done(group.storage, archive, work);
   }
 
-  private WorkResult done(TwinGroup.Server server, String name, Work work) throws Exception {
+  private WorkResult done(InMemoryGroup.Server server, String name, Work work) throws Exception {
     String operation = "run%d/%s".formatted(++epoch, name);
     server.start(operation, epoch, work);
     OperationReport report = server.await(operation);
@@ -106,18 +106,18 @@ class PlainHashBackupIT {
     return report.result().orElseThrow();
   }
 
-  private static List<Point> points(TwinGroup.Server archive) throws Exception {
-    Reply reply = archive.service.handle(TwinGroup.WORKER, new Command.ListPoints("vol0"));
+  private static List<Point> points(InMemoryGroup.Server archive) throws Exception {
+    Reply reply = archive.service.handle(InMemoryGroup.WORKER, new Command.ListPoints("vol0"));
     return ((Reply.Points) reply).points();
   }
 
   /** Checks that there are exactly these gids, each with the data of its moment. */
-  private void assertPoints(TwinGroup.Server archive, Long... gids) throws Exception {
+  private void assertPoints(InMemoryGroup.Server archive, Long... gids) throws Exception {
     assertThat(points(archive)).extracting(Point::gid).containsExactly(gids);
     for (long gid : gids) assertRestored(archive, gid);
   }
 
-  private void assertRestored(TwinGroup.Server archive, long gid) throws Exception {
+  private void assertRestored(InMemoryGroup.Server archive, long gid) throws Exception {
     String path = "/restore/%d-%d".formatted(gid, ++epoch);
     done(
         archive,
@@ -130,7 +130,9 @@ class PlainHashBackupIT {
             Work.OverwriteMode.ONLY_EMPTY,
             0,
             Optional.empty()));
-    assertThat(TwinGroup.read(archive.disk, path)).as("gid %d", gid).isEqualTo(history.get(gid));
+    assertThat(InMemoryGroup.read(archive.disk, path))
+        .as("gid %d", gid)
+        .isEqualTo(history.get(gid));
   }
 
   /**
@@ -146,11 +148,11 @@ class PlainHashBackupIT {
     for (int hour = 1; hour <= HOURS_IN_YEAR; hour++) {
       change(random.nextInt(16) * BLOCK, 4096);
       WorkResult.BackedUp done = hashed();
-      if (hour % 876 == 0) kept(done);
+      if (hour % 876 == 0) recordPoint(done);
     }
-    group.archive.dieAndStart();
-    LoggedSource.await(() ->
-        group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes())
+    group.archive.killAndRestart();
+    LoggedVolumeFixture.await(() ->
+        group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes())
                 instanceof Reply.Volumes all
             && all.volumes().getFirst().newestPoint().isPresent());
     assertThat(history).hasSize(11);
@@ -166,7 +168,7 @@ class PlainHashBackupIT {
     assertThat(second.bytesRead()).isEqualTo(BYTES);
     assertThat(second.bytesSent()).isLessThanOrEqualTo(MIB);
     assertThat(second.proof()).isEqualTo(Point.ConsistencyProof.UNCHANGED);
-    kept(second);
+    recordPoint(second);
     change(BYTES - 4096 - 512, 4096);
     hash();
     assertThat(hashed().bytesSent()).isZero();
@@ -174,7 +176,7 @@ class PlainHashBackupIT {
     assertThat(points(group.archive))
         .allMatch(point -> point.clean() && point.proof() == Point.ConsistencyProof.UNCHANGED);
     assertPoints(group.archive, 0L, 1L, 2L, 3L);
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertPoints(group.archive, 0L, 1L, 2L, 3L);
     full();
     change(0, 4096);
@@ -202,7 +204,7 @@ class PlainHashBackupIT {
       for (int i = 0; i < 6; i++) change(i * MIB + 3 * BLOCK + pass * 8192, 4096);
       WorkResult.BackedUp done = hashed();
       assertThat(done.bytesSent()).isEqualTo(6 * BLOCK);
-      kept(done);
+      recordPoint(done);
     }
     assertPoints(group.archive, 0L, 1L, 2L);
   }
@@ -234,9 +236,9 @@ class PlainHashBackupIT {
     WorkResult.BackedUp first = hashed();
     assertThat(first.bytesRead()).isEqualTo(MIB);
 
-    group.archive.disk.rot(IMAGE, 4 * MIB + 100, 1);
+    group.archive.disk.flipBit(IMAGE, 4 * MIB + 100, 1);
     group.archive.start("verify", ++epoch, new Work.Verify(first.gid(), 0));
-    assertThat(TwinGroup.refusal(group.archive.await("verify")))
+    assertThat(InMemoryGroup.errorCode(group.archive.await("verify")))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     WorkResult.BackedUp second = hashed();
     assertThat(second.bytesRead()).isEqualTo(BYTES);
@@ -249,11 +251,11 @@ class PlainHashBackupIT {
     beginAtTwoArchives();
     group.otherArchive.disk.directory("/restore").list();
     long shared = full();
-    done(group.archive, "replicate", Brief.replicate("a1", 0));
+    done(group.archive, "replicate", RecordFixtures.replicate("a1", 0));
     change(MIB, 4096);
     hash();
     group.storage.disk.reportChanges(_ -> BYTES);
-    long newest = kept(sent("a1", new Work.HashBackup("a1", group.otherArchive.address, 0)));
+    long newest = recordPoint(sent("a1", new Work.HashBackup("a1", group.otherArchive.address, 0)));
     assertPoints(group.otherArchive, shared, newest);
   }
 
@@ -264,8 +266,8 @@ class PlainHashBackupIT {
     change(MIB, 4096);
     boolean[] written = new boolean[1];
     group.archive.saying =
-        said -> {
-          if (!(said instanceof Message.ImageResume) || written[0]) return;
+        message -> {
+          if (!(message instanceof Message.ImageResume) || written[0]) return;
           written[0] = true;
           try {
             change(4 * MIB, 4096);
@@ -275,7 +277,7 @@ class PlainHashBackupIT {
         };
     group.storage.start("run/hash", 3, new Work.HashBackup("a0", group.archive.address, 0));
     OperationReport report = group.storage.await("run/hash");
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.SOURCE_CHANGED);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.SOURCE_CHANGED);
     assertPoints(group.archive, 0L);
   }
 
@@ -287,16 +289,18 @@ class PlainHashBackupIT {
       hash();
     }
     done(
-        group.archive, "apply", new Work.Apply(1, Optional.of(TwinGroup.grant("apply", "1", "a"))));
+        group.archive,
+        "apply",
+        new Work.Apply(1, Optional.of(InMemoryGroup.grant("apply", "1", "a"))));
     assertPoints(group.archive, 1L, 2L, 3L, 4L);
     done(
         group.archive,
         "delete",
-        new Work.DeletePoint(3, Optional.of(TwinGroup.grant("delete-point", "3", "d"))));
+        new Work.DeletePoint(3, Optional.of(InMemoryGroup.grant("delete-point", "3", "d"))));
     assertPoints(group.archive, 1L, 2L, 4L);
     change(2 * MIB, 8192);
     hash();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertPoints(group.archive, 1L, 2L, 4L, 5L);
   }
 
@@ -314,7 +318,7 @@ class PlainHashBackupIT {
       hash();
     }
     RetentionPolicy lastTwo = new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
-    done(group.archive, "set", TwinGroup.setRetention(lastTwo, "set"));
+    done(group.archive, "set", InMemoryGroup.setRetentionWork(lastTwo, "set"));
     done(group.archive, "retain", new Work.Retain());
     // The day's first point, the point whose image the last two need, and the last two.
     assertPoints(group.archive, 0L, 4L, 6L, 7L);
@@ -324,7 +328,7 @@ class PlainHashBackupIT {
     group.start();
     group.otherArchive.start();
     content = new byte[BYTES];
-    group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES).close();
+    group.storage.disk.devices().create(InMemoryGroup.SOURCE, BYTES).close();
     change(0, MIB);
     VolumeRecord record =
         VolumeRecord.builder()
@@ -332,13 +336,13 @@ class PlainHashBackupIT {
             .volume("vol0")
             .kind(VolumeKind.PLAIN)
             .sizeBytes(BYTES)
-            .device(TwinGroup.SOURCE)
+            .device(InMemoryGroup.SOURCE)
             .storage("s0")
             .archives(List.of("a0", "a1"))
             .primary("a0")
             .build();
-    for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
-      done(server, "add", TwinGroup.add(record));
+    for (InMemoryGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
+      done(server, "add", InMemoryGroup.addWork(record));
   }
 
   /** Rule H6: archives do not ask each other, but no two of them issue the same gid. */
@@ -347,7 +351,7 @@ class PlainHashBackupIT {
     beginAtTwoArchives();
     Set<Long> gids = new HashSet<>();
     for (int i = 0; i < 2; i++) {
-      for (TwinGroup.Server archive : List.of(group.archive, group.otherArchive)) {
+      for (InMemoryGroup.Server archive : List.of(group.archive, group.otherArchive)) {
         Work work =
             i == 0
                 ? new Work.FullBackup(archive.self.name(), archive.address, 0)
@@ -362,22 +366,22 @@ class PlainHashBackupIT {
   void twoArchivesThatDivergedKeepThePointsOfBoth() throws Exception {
     beginAtTwoArchives();
     long shared = full();
-    done(group.archive, "replicate", Brief.replicate("a1", 0));
+    done(group.archive, "replicate", RecordFixtures.replicate("a1", 0));
     change(MIB, 4096);
     long former = hash();
     change(2 * MIB, 4096);
     Work other = new Work.HashBackup("a1", group.otherArchive.address, 0);
-    long newer = kept(sent("a1", other));
-    done(group.otherArchive, "replicate", Brief.replicate("a0", 0));
+    long newer = recordPoint(sent("a1", other));
+    done(group.otherArchive, "replicate", RecordFixtures.replicate("a0", 0));
     assertPoints(group.archive, shared, former, newer);
     change(3 * MIB, 4096);
     long newest = hash();
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertPoints(group.archive, shared, former, newer, newest);
     done(
         group.archive,
         "apply",
-        new Work.Apply(newer, Optional.of(TwinGroup.grant("apply", "" + newer, "a"))));
+        new Work.Apply(newer, Optional.of(InMemoryGroup.grant("apply", "" + newer, "a"))));
     assertPoints(group.archive, shared, former, newer, newest);
   }
 
@@ -393,15 +397,15 @@ class PlainHashBackupIT {
             .volume("vol0")
             .kind(VolumeKind.PLAIN)
             .sizeBytes(BYTES)
-            .device(TwinGroup.SOURCE)
+            .device(InMemoryGroup.SOURCE)
             .storage("s0")
             .archives(List.of("a0"))
             .primary("a0")
             .build()
             .withReplica("a1");
-    done(group.storage, "set", new Work.SetVolume(TwinGroup.signed(record)));
-    done(group.archive, "set", new Work.SetVolume(TwinGroup.signed(record)));
-    done(group.otherArchive, "add", TwinGroup.add(record));
+    done(group.storage, "set", new Work.SetVolume(InMemoryGroup.signed(record)));
+    done(group.archive, "set", new Work.SetVolume(InMemoryGroup.signed(record)));
+    done(group.otherArchive, "add", InMemoryGroup.addWork(record));
     change(MIB, 4096);
     long second = hash();
     replicate(WorkResult.ReplicationMethod.FULL, 0L, second);
@@ -416,13 +420,14 @@ class PlainHashBackupIT {
         .extracting(Point::gid, Point::time, Point::proof)
         .isEqualTo(
             points(group.archive).stream()
-                .map(one ->
-                    org.assertj.core.api.Assertions.tuple(one.gid(), one.time(), one.proof()))
+                .map(point ->
+                    org.assertj.core.api.Assertions.tuple(point.gid(), point.time(), point.proof()))
                 .toList());
   }
 
   private void replicate(WorkResult.ReplicationMethod kind, Long... gids) throws Exception {
-    var done = (WorkResult.Replicated) done(group.archive, "replicate", Brief.replicate("a1", 0));
+    var done =
+        (WorkResult.Replicated) done(group.archive, "replicate", RecordFixtures.replicate("a1", 0));
     assertThat(done.method()).isEqualTo(kind);
     assertPoints(group.otherArchive, gids);
   }

@@ -1,7 +1,7 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
-import static io.backstay.roles.TwinGroup.WORKER;
+import static io.backstay.roles.InMemoryGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.WORKER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
@@ -29,14 +29,14 @@ import org.junit.jupiter.api.Timeout;
 class PlannedRemovalTest {
   private static final long LAST = Long.MAX_VALUE - 1;
   private final List<Long> plain = new ArrayList<>();
-  private TwinGroup group;
-  private LoggedSource source;
+  private InMemoryGroup group;
+  private LoggedVolumeFixture source;
 
   /** A backup, four automatic points, and a snapshot between them. */
   @BeforeEach
   void begin() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
-    source = new LoggedSource(group, 4 * MIB);
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+    source = new LoggedVolumeFixture(group, 4 * MIB);
     group.start();
     group.proxy.start();
     source.add(ShippingSettings.defaults(List.of("p0")));
@@ -45,17 +45,17 @@ class PlannedRemovalTest {
     for (int i = 0; i < 5; i++) {
       source.write(5);
       source.snapshot("s" + i);
-      if (i != 2) plain.add(source.newest());
+      if (i != 2) plain.add(source.newestGid());
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     for (long gid : plain.subList(0, 3))
       group.archive.service.handle(
-          TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", gid, false));
+          InMemoryGroup.OPERATOR, new Command.KeepSnapshot("vol0", gid, false));
   }
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   private List<RemovalDecision> plan(Work work) throws Exception {
@@ -85,7 +85,7 @@ class PlannedRemovalTest {
     group.archive.service.handle(
         WORKER, new Command.TakeHold("export/1", "vol0", plain.get(1), Duration.ofHours(1)));
     String target = "0-" + LAST;
-    Work merge = new Work.Merge(0, LAST, Optional.of(TwinGroup.grant("merge", target, "n1")));
+    Work merge = new Work.Merge(0, LAST, Optional.of(InMemoryGroup.grant("merge", target, "n1")));
     List<RemovalDecision> dispositions = plan(merge);
     assertThat(gids()).isEqualTo(before);
     assertThat(going(dispositions))
@@ -110,7 +110,8 @@ class PlannedRemovalTest {
     List<Long> before = gids();
     long oldest = plain.get(2);
     Work apply =
-        new Work.Apply(oldest, Optional.of(TwinGroup.grant("apply", Long.toString(oldest), "n1")));
+        new Work.Apply(
+            oldest, Optional.of(InMemoryGroup.grant("apply", Long.toString(oldest), "n1")));
     List<RemovalDecision> dispositions = plan(apply);
     assertThat(gids()).isEqualTo(before);
     assertThat(dispositions.getLast().gid()).isEqualTo(oldest);

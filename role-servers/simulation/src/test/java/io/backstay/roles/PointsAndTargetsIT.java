@@ -1,11 +1,11 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
-import static io.backstay.roles.TwinGroup.WORKER;
-import static io.backstay.roles.TwinGroup.grant;
-import static io.backstay.roles.TwinGroup.permission;
-import static io.backstay.roles.TwinGroup.read;
-import static io.backstay.roles.TwinGroup.restore;
+import static io.backstay.roles.InMemoryGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.WORKER;
+import static io.backstay.roles.InMemoryGroup.grant;
+import static io.backstay.roles.InMemoryGroup.pathApproval;
+import static io.backstay.roles.InMemoryGroup.read;
+import static io.backstay.roles.InMemoryGroup.restoreWork;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class PointsAndTargetsIT {
   private static final int SIZE = 11 * MIB + 3 * 512;
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
   private byte[] content;
 
   @BeforeEach
@@ -44,9 +44,10 @@ class PointsAndTargetsIT {
   @Test
   void aNonEmptyTargetIsRefusedRuleK6() throws Exception {
     group.backUp("r1/backup", 2);
-    group.restored("r2/restore", 0, "/restore/a");
-    group.archive.start("r3/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r3/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
+    group.restoreAndRead("r2/restore", 0, "/restore/a");
+    group.archive.start("r3/restore", 0, restoreWork(0, "/restore/a"));
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r3/restore")))
+        .isEqualTo(ErrorCode.NOT_EMPTY);
   }
 
   /**
@@ -56,8 +57,9 @@ class PointsAndTargetsIT {
   void aForeignTemporaryFileIsNotUsed() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.disk.devices().create("/restore/a.partial", 0).close();
-    group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_EMPTY);
+    group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
+        .isEqualTo(ErrorCode.NOT_EMPTY);
     assertThat(group.archive.disk.directory("/restore").list()).containsExactly("a.partial");
   }
 
@@ -67,7 +69,7 @@ class PointsAndTargetsIT {
     group.backUp("r1/backup", 2);
     assertThat(examined("/restore/a", SIZE).kind()).isEqualTo(DeviceInfo.Kind.ABSENT);
     assertThat(group.archive.disk.directory("/restore").list()).isEmpty();
-    group.restored("r2/restore", 0, "/restore/a");
+    group.restoreAndRead("r2/restore", 0, "/restore/a");
     assertThat(examined("/restore/a", SIZE).empty()).isFalse();
     assertThatThrownBy(() -> examined("/restore/a", SIZE + MIB))
         .isInstanceOfSatisfying(
@@ -103,8 +105,9 @@ class PointsAndTargetsIT {
   @Test
   void aTargetInAMissingDirectoryIsRefusedImmediately() throws Exception {
     group.backUp("r1/backup", 2);
-    group.archive.start("r2/restore", 0, restore(0, "/restore/no/such/a"));
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(ErrorCode.NOT_FOUND);
+    group.archive.start("r2/restore", 0, restoreWork(0, "/restore/no/such/a"));
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
+        .isEqualTo(ErrorCode.NOT_FOUND);
   }
 
   @Test
@@ -124,9 +127,9 @@ class PointsAndTargetsIT {
     group.archive.disk.directory("/restore").delete("a.partial");
     group.archive.disk.devices().create("/restore/a.partial", SIZE).close();
 
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
 
-    assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
         .isEqualTo(ErrorCode.TARGET_CHANGED);
   }
 
@@ -145,7 +148,7 @@ class PointsAndTargetsIT {
     group.archive.start("r2/restore", 0, slow);
     while (group.archive.watch("r2/restore").bytesDone() < 3 * MIB) Thread.onSpinWait();
 
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
 
     OperationReport report = group.archive.await("r2/restore");
     assertThat(report.state()).isEqualTo(State.DONE);
@@ -173,7 +176,7 @@ class PointsAndTargetsIT {
     assertThat(group.archive.cancel("r2/restore").state()).isEqualTo(State.CANCELLED);
     assertThat(group.archive.disk.directory("/restore").list()).containsExactly("a.partial");
 
-    group.archive.start("r3/restore", 0, restore(0, "/restore/a"));
+    group.archive.start("r3/restore", 0, restoreWork(0, "/restore/a"));
     OperationReport again = group.archive.await("r3/restore");
     assertThat(again.state()).isEqualTo(State.DONE);
     assertThat(again.bytesSent()).isLessThan(SIZE - 2 * MIB);
@@ -185,13 +188,13 @@ class PointsAndTargetsIT {
   void aRestoreOutsideTheRestoreRootsWaitsForAnOperator() throws Exception {
     group.backUp("r1/backup", 2);
     RequestingRun run = new RequestingRun("restore/vol0/etc/a", "r2");
-    group.archive.start("r2/restore", 0, restore(0, "/etc/a"), run);
+    group.archive.start("r2/restore", 0, restoreWork(0, "/etc/a"), run);
     assertThat(group.archive.awaitWaiting("r2/restore"))
         .contains("backstay run approve restore/vol0/etc/a");
-    group.archive.start("r3/restore", 0, restore(0, "/restore/../etc/b"), run);
+    group.archive.start("r3/restore", 0, restoreWork(0, "/restore/../etc/b"), run);
     assertThat(group.archive.awaitWaiting("r3/restore")).contains("/restore/../etc/b");
 
-    group.permitted = List.of(permission("n1:/etc/a"));
+    group.permitted = List.of(pathApproval("n1:/etc/a"));
     assertThat(group.archive.await("r2/restore").state()).isEqualTo(State.DONE);
     assertThat(read(group.archive.disk, "/etc/a")).isEqualTo(content);
     assertThat(group.archive.watch("r3/restore").isRunning()).isTrue();
@@ -200,19 +203,19 @@ class PointsAndTargetsIT {
   @Test
   void aGrantIsForOneRestoreRuleK5() throws Exception {
     group.backUp("r1/backup", 2);
-    Optional<SignedContent> path = Optional.of(permission("n1:/etc/a"));
+    Optional<SignedContent> path = Optional.of(pathApproval("n1:/etc/a"));
     group.archive.start(
         "r4/restore",
         0,
-        restore(0, "/etc/a", Optional.empty(), Work.OverwriteMode.ONLY_EMPTY, path));
+        restoreWork(0, "/etc/a", Optional.empty(), Work.OverwriteMode.ONLY_EMPTY, path));
     assertThat(group.archive.await("r4/restore").state()).isEqualTo(State.DONE);
 
     Optional<SignedContent> grant = Optional.of(grant("restore", "/etc/a", "n1"));
-    Work over = restore(0, "/etc/a", Optional.empty(), Work.OverwriteMode.OVERWRITE, grant);
+    Work over = restoreWork(0, "/etc/a", Optional.empty(), Work.OverwriteMode.OVERWRITE, grant);
     group.archive.start("r5/restore", 0, over);
     assertThat(group.archive.await("r5/restore").state()).isEqualTo(State.DONE);
     group.archive.start("r6/restore", 0, over);
-    assertThat(TwinGroup.refusal(group.archive.await("r6/restore")))
+    assertThat(InMemoryGroup.errorCode(group.archive.await("r6/restore")))
         .as("one grant is for one operation")
         .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
@@ -221,11 +224,11 @@ class PointsAndTargetsIT {
   void aRestoredFileHasTheSizeOfItsPointAndAnyOtherIsRefusedRuleL9() throws Exception {
     group.backUp("r1/backup", 2);
     assertThat(group.points().getFirst().sizeBytes()).isEqualTo(SIZE);
-    assertThat(group.restored("r2/restore", 0, "/restore/a")).hasSize(SIZE);
+    assertThat(group.restoreAndRead("r2/restore", 0, "/restore/a")).hasSize(SIZE);
 
     group.archive.disk.devices().create("/restore/longer", SIZE + 4096).close();
     Work over =
-        restore(
+        restoreWork(
             0,
             "/restore/longer",
             Optional.empty(),
@@ -241,7 +244,7 @@ class PointsAndTargetsIT {
     group.backUp("r1/backup", 2);
     group.archive.disk.addBlockDevice("/dev/target", SIZE / 4096 * 4096 + 4096);
     Work over =
-        restore(
+        restoreWork(
             0,
             "/dev/target",
             Optional.empty(),
@@ -258,7 +261,7 @@ class PointsAndTargetsIT {
     group.backUp("r1/backup", 2);
     group.backUp("r2/backup", 3);
     group.archive.service.handle(WORKER, new Command.TakeHold("h", "vol0", 0, Duration.ofHours(1)));
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertDeleteRefused("r3/delete", 4, 0, ErrorCode.HELD);
     group.archive.service.handle(WORKER, new Command.ReleaseHold("h", "vol0"));
     assertDeleteRefused("r4/delete", 4, 1, ErrorCode.NEWEST_POINT);
@@ -269,7 +272,7 @@ class PointsAndTargetsIT {
 
     assertThat(group.archive.await("r6/delete").state()).isEqualTo(State.DONE);
     assertThat(group.points()).extracting(Point::gid).containsExactly(1L);
-    group.archive.service.handle(TwinGroup.OPERATOR, new Command.UndeletePoint("vol0", 0));
+    group.archive.service.handle(InMemoryGroup.OPERATOR, new Command.UndeletePoint("vol0", 0));
     assertThat(group.points()).as("rule U13").extracting(Point::gid).containsExactly(0L, 1L);
   }
 
@@ -304,10 +307,10 @@ class PointsAndTargetsIT {
   }
 
   private byte[] addAgain() throws Exception {
-    byte[] again = TwinGroup.content(SIZE, 10);
-    group.storage.disk.devices().create(TwinGroup.SOURCE, SIZE).close();
+    byte[] again = InMemoryGroup.content(SIZE, 10);
+    group.storage.disk.devices().create(InMemoryGroup.SOURCE, SIZE).close();
     group.rewriteSource(SIZE, 10);
-    Work add = TwinGroup.add(SIZE);
+    Work add = InMemoryGroup.addWork(SIZE);
     group.archive.start("r4/add", 4, add);
     group.archive.await("r4/add");
     group.storage.start("r4/add", 4, add);

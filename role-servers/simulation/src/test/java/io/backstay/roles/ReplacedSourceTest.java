@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReplacedSourceTest {
   private static final int BYTES = 3 * MIB + 512;
 
-  private final TwinGroup group = new TwinGroup(FasterTime.by(20));
+  private final InMemoryGroup group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
   private VolumeRecord record;
   private byte[] content;
   private long gid;
@@ -37,26 +37,26 @@ class ReplacedSourceTest {
   void begin() throws Exception {
     group.start();
     content = group.addVolume(BYTES, 1);
-    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), TwinGroup.SOURCE);
-    record = TwinGroup.record(BYTES).withSource(TwinGroup.SOURCE, source);
+    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), InMemoryGroup.SOURCE);
+    record = InMemoryGroup.record(BYTES).withSource(InMemoryGroup.SOURCE, source);
     goBy(record);
     gid = group.backUp("run/full", runs++).gid();
   }
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   private void goBy(VolumeRecord next) throws Exception {
     String operation = "run/set" + runs;
-    group.storage.start(operation, runs++, TwinGroup.set(next));
+    group.storage.start(operation, runs++, InMemoryGroup.setVolumeWork(next));
     assertThat(group.storage.await(operation).state()).isEqualTo(OperationReport.State.DONE);
   }
 
   private OperationReport restore() throws Exception {
     String operation = "run/restore" + runs;
-    var grant = Optional.of(TwinGroup.grant("restore-source", "", "nonce" + runs));
+    var grant = Optional.of(InMemoryGroup.grant("restore-source", "", "nonce" + runs));
     group.storage.start(
         operation,
         runs++,
@@ -68,7 +68,7 @@ class ReplacedSourceTest {
   private WorkResult.SourceRestored restored() throws Exception {
     OperationReport report = restore();
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
-    assertThat(TwinGroup.read(group.storage.disk, TwinGroup.SOURCE)).isEqualTo(content);
+    assertThat(InMemoryGroup.read(group.storage.disk, InMemoryGroup.SOURCE)).isEqualTo(content);
     return (WorkResult.SourceRestored) report.result().orElseThrow();
   }
 
@@ -80,17 +80,17 @@ class ReplacedSourceTest {
   }
 
   private byte[] copy(WorkResult.SourceRestored done) throws Exception {
-    return TwinGroup.read(group.storage.disk, done.copy().orElseThrow());
+    return InMemoryGroup.read(group.storage.disk, done.copy().orElseThrow());
   }
 
   /** A plain volume has no log with the writes since the last backup. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void thePreviousContentIsKeptInACopy(boolean reflinks) throws Exception {
-    group.storage.disk.canFreeze(reflinks);
+    group.storage.disk.setFreezeSupported(reflinks);
     byte[] mistake = group.rewriteSource(BYTES, 2);
     WorkResult.SourceRestored first = restored();
-    assertThat(first.copy()).contains(TwinGroup.SOURCE + ".before-restore");
+    assertThat(first.copy()).contains(InMemoryGroup.SOURCE + ".before-restore");
     assertThat(copy(first)).isEqualTo(mistake);
     byte[] other = group.rewriteSource(BYTES, 3);
     assertThat(copy(restored())).isEqualTo(other);
@@ -99,11 +99,11 @@ class ReplacedSourceTest {
 
   @Test
   void noCopyIsMadeIfItIsUnwantedOrDoesNotFit() throws Exception {
-    group.storage.disk.canFreeze(false);
+    group.storage.disk.setFreezeSupported(false);
     discard = true;
     assertThat(restored().copy()).isEmpty();
     discard = false;
-    group.storage.disk.fileSystem(100L * BYTES);
+    group.storage.disk.setFileSystemBytes(100L * BYTES);
     group.storage.disk.capacity(4L * BYTES);
     assertThat(restored().copy()).as("5 % of the file system stay free").isEmpty();
   }
@@ -113,13 +113,13 @@ class ReplacedSourceTest {
   void aDiskThatAnotherProgramWritesIsBackedUpButNotRestored() throws Exception {
     byte[] now = group.rewriteSource(BYTES, 2);
     try (BlockDevice _ =
-        group.storage.disk.mount("qemu").devices().openWritable(TwinGroup.SOURCE)) {
+        group.storage.disk.mount("qemu").devices().openWritable(InMemoryGroup.SOURCE)) {
       assertThat(group.backUp("run/used", runs++).gid()).isGreaterThan(gid);
       assertThatThrownBy(this::restore)
           .isInstanceOfSatisfying(
               BackstayException.class,
               e -> assertThat(e.error().code()).isEqualTo(ErrorCode.IN_USE));
-      assertThat(TwinGroup.read(group.storage.disk, TwinGroup.SOURCE)).isEqualTo(now);
+      assertThat(InMemoryGroup.read(group.storage.disk, InMemoryGroup.SOURCE)).isEqualTo(now);
     }
     restored();
   }
@@ -127,20 +127,20 @@ class ReplacedSourceTest {
   /** There is no backup until the volume's record names the new file. */
   @Test
   void aDeletedFileIsRecreated() throws Exception {
-    group.storage.disk.devices().delete(TwinGroup.SOURCE);
+    group.storage.disk.devices().delete(InMemoryGroup.SOURCE);
     SourceIdentity source = restored().source().orElseThrow();
     assertThatThrownBy(() -> group.backUp("run/early", runs++))
         .isInstanceOfSatisfying(
             BackstayException.class,
             e -> assertThat(e.error().code()).isEqualTo(ErrorCode.WRONG_STATE));
-    goBy(record.withSource(TwinGroup.SOURCE, source));
+    goBy(record.withSource(InMemoryGroup.SOURCE, source));
     assertThat(group.backUp("run/after", runs++).gid()).isGreaterThan(gid);
   }
 
   @Test
   void foreignDataIsNotOverwritten() throws Exception {
-    group.storage.disk.devices().delete(TwinGroup.SOURCE);
-    try (BlockDevice other = group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES)) {
+    group.storage.disk.devices().delete(InMemoryGroup.SOURCE);
+    try (BlockDevice other = group.storage.disk.devices().create(InMemoryGroup.SOURCE, BYTES)) {
       other.write(0, BufferPool.allocateAligned(4096).put(7, (byte) 1).limit(4096));
     }
     assertThatThrownBy(this::restore)
@@ -153,11 +153,11 @@ class ReplacedSourceTest {
   @Test
   void bytesPastTheEndOfThePointAreZero() throws Exception {
     int more = 5 * MIB;
-    group.storage.disk.devices().delete(TwinGroup.SOURCE);
-    group.storage.disk.devices().create(TwinGroup.SOURCE, more).close();
+    group.storage.disk.devices().delete(InMemoryGroup.SOURCE);
+    group.storage.disk.devices().create(InMemoryGroup.SOURCE, more).close();
     group.rewriteSource(more, 3);
-    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), TwinGroup.SOURCE);
-    goBy(record.withSource(TwinGroup.SOURCE, source).withSize(more));
+    SourceIdentity source = SourceIdentity.read(group.storage.disk.devices(), InMemoryGroup.SOURCE);
+    goBy(record.withSource(InMemoryGroup.SOURCE, source).withSize(more));
     content = java.util.Arrays.copyOf(content, more);
     restored();
   }

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,7 +14,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.model.WorkResult.ReplicationMethod;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import java.time.Duration;
@@ -26,42 +26,42 @@ import org.junit.jupiter.api.Timeout;
 
 /** A second archive gets the points of the first one (rules X7, R1, R2 and R3). */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class ReplicationIT extends TwoArchives {
+class ReplicationIT extends ReplicationFixture {
   @Test
   void theOtherArchiveGetsEverythingAndLaterOnlyDiffs() throws Exception {
-    begin();
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.FULL);
+    setUp();
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.FULL);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
-    snapshots(3);
-    WorkResult.Replicated later = replicated();
+    assertReplicasMatch();
+    takeSnapshots(3);
+    WorkResult.Replicated later = runReplication();
     assertThat(later.method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(later.bytesSent()).isLessThan(4 * MIB);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.NOTHING);
-    group.otherArchive.dieAndStart();
-    assertReplicasAreRight();
+    assertReplicasMatch();
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.NOTHING);
+    group.otherArchive.killAndRestart();
+    assertReplicasMatch();
   }
 
   /** Rule R2. */
   @Test
   void onlyTheNewestPointIsSentOnRequest() throws Exception {
-    begin();
-    replicated(true);
-    assertThat(gids(replicas())).containsExactly(source.newest());
-    snapshots(2);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
-    assertReplicasAreRight();
+    setUp();
+    runReplication(true);
+    assertThat(gids(replicas())).containsExactly(source.newestGid());
+    takeSnapshots(2);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
+    assertReplicasMatch();
   }
 
   /** The point from which the next replication continues is protected (rule R3). */
   @Test
   void theCommonPointIsHeldAtTheFirstArchive() throws Exception {
-    begin();
-    replicated();
-    snapshots(2);
-    long newest = source.newest();
+    setUp();
+    runReplication();
+    takeSnapshots(2);
+    long newest = source.newestGid();
     assertThatThrownBy(() -> group.archive.start("apply", 9, apply(newest)))
         .isInstanceOfSatisfying(
             BackstayException.class,
@@ -70,122 +70,123 @@ class ReplicationIT extends TwoArchives {
               assertThat(refused.error().found()).contains("replica/a1");
             });
     // No replication can continue after the volume was removed.
-    WorkResult cleared = done(group.archive, CLEAR, 9);
+    WorkResult cleared = runToCompletion(group.archive, CLEAR, 9);
     assertThat(((WorkResult.VolumeCleared) cleared).pointsDestroyed()).isPositive();
   }
 
   /** From then on, all points come from the log, so those of the first archive can be applied. */
   @Test
   void nothingIsHeldForAnArchiveThatGetsTheLog() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    snapshots(2);
-    done(group.archive, apply(source.newest()), 9);
+    takeSnapshots(2);
+    runToCompletion(group.archive, apply(source.newestGid()), 9);
   }
 
   private static final Work CLEAR =
-      new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", "", "nonce")));
+      new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "nonce")));
 
   private static Work apply(long gid) {
-    return new Work.Apply(gid, Optional.of(TwinGroup.grant("apply", Long.toString(gid), "nonce")));
+    return new Work.Apply(
+        gid, Optional.of(InMemoryGroup.grant("apply", Long.toString(gid), "nonce")));
   }
 
   /** Rule R5. */
   @Test
   void aSynchronousArchiveGetsChangesThroughTheLog() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    snapshots(3);
-    LoggedSource.await(() -> gids(replicas()).contains(source.newest()));
+    takeSnapshots(3);
+    LoggedVolumeFixture.await(() -> gids(replicas()).contains(source.newestGid()));
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** Rule R5: the run that wrote the record may have ended before it notified any server. */
   @Test
   void theStorageLearnsFromTheCatalogWhichArchivesGetTheLog() throws Exception {
-    begin();
-    replicated();
+    setUp();
+    runReplication();
     record = record.withArchive("a1");
     group.record = Optional.of(record);
-    LoggedSource.await(() -> recordVersion(group.storage) == record.version());
-    snapshots(2);
-    LoggedSource.await(() -> gids(replicas()).contains(source.newest()));
-    assertReplicasAreRight();
+    LoggedVolumeFixture.await(() -> recordVersion(group.storage) == record.version());
+    takeSnapshots(2);
+    LoggedVolumeFixture.await(() -> gids(replicas()).contains(source.newestGid()));
+    assertReplicasMatch();
   }
 
   /** Rule R5: even if the archive is dead, which is a reason to stop sending to it. */
   @Test
   void noDiffWaitsForAnArchiveThatNoLongerGetsTheLog() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    group.otherArchive.die();
-    snapshots(2);
-    assertThat(spooled()).isPositive();
-    goBy(record.withReplica("a1"));
-    LoggedSource.await(() -> spooled() == 0);
+    group.otherArchive.kill();
+    takeSnapshots(2);
+    assertThat(spooledDiffs()).isPositive();
+    applyRecord(record.withReplica("a1"));
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
     group.otherArchive.start();
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** Rule R9: an archive that never returns or is switched off. */
   @Test
   void noDiffWaitsForAnArchiveThatHasLeftTheVolume() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    group.otherArchive.die();
-    snapshots(2);
-    assertThat(spooled()).isPositive();
-    goBy(record.withoutServer("a1"));
-    LoggedSource.await(() -> spooled() == 0);
-    assertThat(gids(group.points())).contains(source.newest());
+    group.otherArchive.kill();
+    takeSnapshots(2);
+    assertThat(spooledDiffs()).isPositive();
+    applyRecord(record.withoutServer("a1"));
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    assertThat(gids(group.points())).contains(source.newestGid());
   }
 
   /** Rule R4: one dead archive does not affect the others. */
   @Test
   void aDeadArchiveFillsNoSpoolAndCatchesUpWhenItReturns() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    group.otherArchive.die();
-    snapshots(2);
-    assertThat(spooled()).isPositive();
+    group.otherArchive.kill();
+    takeSnapshots(2);
+    assertThat(spooledDiffs()).isPositive();
     // Half of the data that is written.
     group.proxy.disk.capacity(3 * MIB);
     for (int i = 0; i < 6; i++) {
       source.putRandom(0, MIB);
-      snapshots(1);
+      takeSnapshots(1);
     }
     group.proxy.disk.capacity(Long.MAX_VALUE);
     group.otherArchive.start();
-    snapshots(1);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    takeSnapshots(1);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** Rules R4 and G10. Regression test: only 200 diffs were released every 7 days. */
   @Test
   void theWholeBacklogOfADeadArchiveIsReleasedAfterSevenDays() throws Exception {
-    begin();
+    setUp();
     synchronize();
-    group.otherArchive.die();
+    group.otherArchive.kill();
     for (int i = 0; i < 210; i++) {
       source.putRandom(0, 512);
       group.storage.start("run/many" + i, 0, new Work.Snapshot(Optional.empty()));
       group.storage.await("run/many" + i);
     }
-    snapshots(1);
-    int all = spooled();
+    takeSnapshots(1);
+    int all = spooledDiffs();
     assertThat(all).isGreaterThan(210);
     // Time passes in steps, and stops when the first diffs are released.
-    LoggedSource.await(() -> {
-      if (spooled() < all) return true;
-      time.pass(Duration.ofMinutes(30));
+    LoggedVolumeFixture.await(() -> {
+      if (spooledDiffs() < all) return true;
+      time.advance(Duration.ofMinutes(30));
       return false;
     });
-    LoggedSource.await(() -> spooled() == 0);
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
   }
 
   /**
@@ -194,30 +195,31 @@ class ReplicationIT extends TwoArchives {
    */
   @Test
   void twoConcurrentReplicationsToOneArchiveBothFinish() throws Exception {
-    begin();
-    for (String one : List.of("one", "two")) group.archive.start(one, 0, Brief.replicate("a1", 0));
-    for (String one : List.of("one", "two"))
-      assertThat(group.archive.await(one).state()).isEqualTo(OperationReport.State.DONE);
+    setUp();
+    for (String operation : List.of("one", "two"))
+      group.archive.start(operation, 0, RecordFixtures.replicate("a1", 0));
+    for (String operation : List.of("one", "two"))
+      assertThat(group.archive.await(operation).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** For example from a backup of its own. It can then never receive the older point. */
   @Test
   void aReplicationIsDoneIfTheOtherArchiveGotALaterPointMeanwhile() throws Exception {
-    begin();
-    goBy(record.withArchive("a1"));
-    group.otherArchive.die();
-    long wanted = source.newest();
-    group.archive.start("early", 0, Brief.replicate("a1", 0));
-    snapshots(1);
-    group.archive.die();
+    setUp();
+    applyRecord(record.withArchive("a1"));
+    group.otherArchive.kill();
+    long wanted = source.newestGid();
+    group.archive.start("early", 0, RecordFixtures.replicate("a1", 0));
+    takeSnapshots(1);
+    group.archive.kill();
     group.otherArchive.start();
-    done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 20);
-    LoggedSource.await(() -> !replicas().isEmpty());
-    group.otherArchive.die();
+    runToCompletion(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 20);
+    LoggedVolumeFixture.await(() -> !replicas().isEmpty());
+    group.otherArchive.kill();
     group.archive.start();
-    snapshots(1);
+    takeSnapshots(1);
     group.otherArchive.start();
 
     OperationReport early = group.archive.await("early");
@@ -228,42 +230,42 @@ class ReplicationIT extends TwoArchives {
   /** Rule L9: all archives get the new size first. */
   @Test
   void aVolumeThatHasGrownIsReplicatedByDiffs() throws Exception {
-    begin();
-    replicated();
+    setUp();
+    runReplication();
     int larger = BYTES + 4 * MIB;
     record = record.withSize(larger);
-    for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
-      done(server, new Work.Resize(TwinGroup.signed(record)), 9);
+    for (InMemoryGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
+      runToCompletion(server, new Work.Resize(InMemoryGroup.signed(record)), 9);
     source.model = Arrays.copyOf(source.model, larger);
     source.putRandom(BYTES, MIB);
-    snapshots(1);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    takeSnapshots(1);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(replicas().getLast().sizeBytes()).isEqualTo(larger);
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** Rule R2: a seed disk shipped to the other archive already holds most of the volume. */
   @Test
   void dataInTheSeedIsNotSent() throws Exception {
-    begin();
+    setUp();
     byte[] older = source.model.clone();
     source.putRandom(3 * MIB, MIB);
     source.snapshot("run/changed");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     try (BlockDevice seed = group.otherArchive.disk.devices().create("/restore/seed", BYTES)) {
       seed.write(0, BufferPool.allocateAligned(BYTES).put(0, older).limit(BYTES));
       seed.flush();
     }
     Work.Replicate seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/seed"), false);
-    var result = (WorkResult.Replicated) done(group.archive, seeded, 0);
+    var result = (WorkResult.Replicated) runToCompletion(group.archive, seeded, 0);
     assertThat(result.method()).isEqualTo(ReplicationMethod.FULL);
     assertThat(result.bytesSent()).isBetween((long) MIB, 3L * MIB);
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   @Test
   void aMissingSeedIsRefused() throws Exception {
-    begin();
+    setUp();
     Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/none"), false);
     group.archive.start("run/seeded", 0, seeded);
     OperationReport report = group.archive.await("run/seeded");
@@ -274,62 +276,63 @@ class ReplicationIT extends TwoArchives {
   /** Rule U2: being able to start runs is not enough to make a server read other files. */
   @Test
   void aSeedIsReadOnlyAfterAnOperatorHasApprovedIt() throws Exception {
-    begin();
+    setUp();
     group.otherArchive.volumeRoots = List.of("/dev");
-    group.otherArchive.dieAndStart();
+    group.otherArchive.killAndRestart();
     group.otherArchive.disk.devices().create("/restore/seed", BYTES).close();
     Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/seed"), false);
     group.archive.start("run/seeded", 0, seeded);
     assertThat(group.archive.awaitWaiting("run/seeded")).contains("/restore/seed");
     assertThat(replicas()).isEmpty();
-    group.permitted = List.of(TwinGroup.permission("n4:/restore/seed"));
+    group.permitted = List.of(InMemoryGroup.pathApproval("n4:/restore/seed"));
     assertThat(group.archive.await("run/seeded").state()).isEqualTo(OperationReport.State.DONE);
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** The diff of a hash backup is replicated unchanged. */
   @Test
   void aGapInTheLogCostsTheReplicaNoMoreThanTheArchive() throws Exception {
-    begin();
-    replicated();
+    setUp();
+    runReplication();
     source.write(20);
     group.storage.service.handle(
         OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
-    done(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 5);
-    snapshots(2);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    runToCompletion(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 5);
+    takeSnapshots(2);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /** The common points are gone at the first archive, so the differences are sent. */
   @Test
   void aReplicaThatWasDownLongerThanTheRetentionGetsTheDifferences() throws Exception {
-    begin();
-    replicated();
-    snapshots(2);
-    long newest = source.newest();
+    setUp();
+    runReplication();
+    takeSnapshots(2);
+    long newest = source.newestGid();
     // The last replication's hold would block the apply for several days.
-    group.archive.service.handle(TwinGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
-    done(group.archive, apply(newest), 9);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.BRIDGE);
+    group.archive.service.handle(
+        InMemoryGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
+    runToCompletion(group.archive, apply(newest), 9);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.BRIDGE);
     assertThat(gids(replicas())).contains(newest);
-    assertReplicasAreRight();
-    snapshots(1);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
-    assertReplicasAreRight();
+    assertReplicasMatch();
+    takeSnapshots(1);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
+    assertReplicasMatch();
   }
 
   /** Both succeed, and neither aborts the other's transfer. */
   @Test
   void twoConcurrentReplicationsAreSerialized() throws Exception {
-    begin();
-    Work replicate = Brief.replicate("a1", 0);
+    setUp();
+    Work replicate = RecordFixtures.replicate("a1", 0);
     for (String operation : List.of("one", "other")) group.archive.start(operation, 0, replicate);
     for (String operation : List.of("one", "other"))
       assertThat(group.archive.await(operation).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /**
@@ -337,42 +340,42 @@ class ReplicationIT extends TwoArchives {
    */
   @Test
   void aGapClosedByAFullBackupIsComparedOnce() throws Exception {
-    begin();
-    replicated();
-    snapshots(3);
+    setUp();
+    runReplication();
+    takeSnapshots(3);
     group.storage.service.handle(
         OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     source.write(20);
     source.history.put(group.backUp("run/again", 9).gid(), source.model.clone());
-    snapshots(3);
+    takeSnapshots(3);
     int[] images = {0};
     group.otherArchive.saying =
-        said -> {
-          if (said instanceof Message.ImageResume) images[0]++;
+        message -> {
+          if (message instanceof Message.ImageResume) images[0]++;
         };
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.BRIDGE);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.BRIDGE);
     assertThat(images[0]).isOne();
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   @Test
   void aVolumeThatGrowsIsReplicatedWithItsSize() throws Exception {
-    begin();
-    replicated();
+    setUp();
+    runReplication();
     VolumeRecord record =
         source
             .record(3, BYTES + 2 * MIB, ShippingSettings.defaults(List.of("p0")))
             .withReplica("a1");
     VolumeRecord grown = record.withVersion(3);
-    for (TwinGroup.Server server : List.of(group.otherArchive, group.archive, group.storage))
-      done(server, TwinGroup.resize(grown), 9);
+    for (InMemoryGroup.Server server : List.of(group.otherArchive, group.archive, group.storage))
+      runToCompletion(server, InMemoryGroup.resizeWork(grown), 9);
     source.model = java.util.Arrays.copyOf(source.model, BYTES + 2 * MIB);
     source.putRandom(BYTES, MIB);
-    snapshots(2);
-    assertThat(replicated().method()).isEqualTo(ReplicationMethod.DIFFS);
+    takeSnapshots(2);
+    assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(replicas().getLast().sizeBytes()).isEqualTo(BYTES + 2 * MIB);
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   /**
@@ -381,25 +384,25 @@ class ReplicationIT extends TwoArchives {
    */
   @Test
   void anArchiveThatCannotUseDiffsSoonGetsTheNewestPoint() throws Exception {
-    begin();
-    goBy(record.withArchive("a1"));
-    snapshots(10);
-    LoggedSource.await(() -> spooled() == 0);
-    group.proxy.die();
+    setUp();
+    applyRecord(record.withArchive("a1"));
+    takeSnapshots(10);
+    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    group.proxy.kill();
     int[] images = {0};
     group.otherArchive.saying =
-        said -> {
-          if (said instanceof Message.ImageResume && images[0]++ == 0) write();
+        message -> {
+          if (message instanceof Message.ImageResume && images[0]++ == 0) write();
         };
-    done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 9);
+    runToCompletion(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 9);
     // After a full backup, a1 deletes its older diffs in the background. The replication must not
     // find them, or it would use them instead of sending images.
-    LoggedSource.await(() -> diffsAtTheOtherArchive() == 0);
+    LoggedVolumeFixture.await(() -> diffsAtTheOtherArchive() == 0);
     assertThat(replicas()).isEmpty();
-    replicated();
+    runReplication();
     assertThat(images[0]).isBetween(3, 7);
     assertThat(gids(replicas())).contains(group.points().getLast().gid());
-    assertReplicasAreRight();
+    assertReplicasMatch();
   }
 
   private long diffsAtTheOtherArchive() throws Exception {

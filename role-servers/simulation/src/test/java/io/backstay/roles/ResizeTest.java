@@ -1,7 +1,7 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
-import static io.backstay.roles.TwinGroup.SOURCE;
+import static io.backstay.roles.InMemoryGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.SOURCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Archive and storage accept a new size independently (rule L9). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ResizeTest {
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
 
   @BeforeEach
   void start() throws Exception {
@@ -53,7 +53,7 @@ class ResizeTest {
   }
 
   private VolumeRecord logged(long version, long bytes) throws Exception {
-    Reply.DefaultPaths own = group.ownPlace();
+    Reply.DefaultPaths own = group.defaultPaths();
     return VolumeRecord.builder()
         .version(version)
         .volume("vol0")
@@ -74,23 +74,24 @@ class ResizeTest {
         .build();
   }
 
-  private void resized(TwinGroup.Server server, String run, long epoch, VolumeRecord to)
+  private void resized(InMemoryGroup.Server server, String run, long epoch, VolumeRecord to)
       throws Exception {
     String operation = run + "/" + server.self.name();
-    server.start(operation, epoch, TwinGroup.resize(to));
+    server.start(operation, epoch, InMemoryGroup.resizeWork(to));
     assertThat(server.await(operation).state()).isEqualTo(State.DONE);
     assertThat(info(server).recordVersion()).isEqualTo(to.version());
   }
 
-  private ErrorCode refusal(TwinGroup.Server server, String run, long epoch, VolumeRecord to) {
+  private ErrorCode errorCode(
+      InMemoryGroup.Server server, String run, long epoch, VolumeRecord to) {
     BackstayException[] found = new BackstayException[1];
-    assertThatThrownBy(() -> server.start(run, epoch, TwinGroup.resize(to)))
+    assertThatThrownBy(() -> server.start(run, epoch, InMemoryGroup.resizeWork(to)))
         .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
     return found[0].error().code();
   }
 
-  private Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
-    return ((Reply.Volumes) server.service.handle(TwinGroup.WORKER, new Command.ListVolumes()))
+  private Reply.VolumeInfo info(InMemoryGroup.Server server) throws Exception {
+    return ((Reply.Volumes) server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes()))
         .volumes()
         .getFirst();
   }
@@ -112,15 +113,15 @@ class ResizeTest {
     byte[] large = group.rewriteSource(3 * MIB, 2);
     resized(group.archive, "r2", 3, plain(2, 3 * MIB));
     // A backup with the old size would cut off the end of a grown file system.
-    group.storage.start("r3/backup", 4, group.backup());
+    group.storage.start("r3/backup", 4, group.backupWork());
     assertThat(group.storage.await("r3/backup").error().orElseThrow())
         .satisfies(error -> assertThat(error.code()).isEqualTo(ErrorCode.SOURCE_GREW))
         .satisfies(error -> assertThat(error.next()).contains("backstay backup hash vol0"));
     resized(group.storage, "r4", 5, plain(2, 3 * MIB));
     group.backUp("r5/backup", 6);
     assertThat(group.points().stream().map(Point::sizeBytes)).containsExactly(2L * MIB, 3L * MIB);
-    assertThat(group.restored("r6/restore", 0, "/restore/0")).isEqualTo(small);
-    assertThat(group.restored("r7/restore", 1, "/restore/1")).isEqualTo(large);
+    assertThat(group.restoreAndRead("r6/restore", 0, "/restore/0")).isEqualTo(small);
+    assertThat(group.restoreAndRead("r7/restore", 1, "/restore/1")).isEqualTo(large);
   }
 
   /** Rule L9: this is why the archives are resized first. */
@@ -129,8 +130,8 @@ class ResizeTest {
     group.addVolume(2 * MIB, 1);
     lengthenSource(3 * MIB);
     resized(group.storage, "r1", 2, plain(2, 3 * MIB));
-    group.storage.start("r2/backup", 3, group.backup());
-    assertThat(TwinGroup.refusal(group.storage.await("r2/backup")))
+    group.storage.start("r2/backup", 3, group.backupWork());
+    assertThat(InMemoryGroup.errorCode(group.storage.await("r2/backup")))
         .isEqualTo(ErrorCode.NOT_AUTHORISED);
     resized(group.archive, "r3", 4, plain(2, 3 * MIB));
     group.backUp("r4/backup", 5);
@@ -140,7 +141,8 @@ class ResizeTest {
   @Test
   void aPlainVolumeIsNeverLargerThanItsSource() throws Exception {
     group.addVolume(2 * MIB, 1);
-    assertThat(refusal(group.storage, "r1/x", 2, plain(2, 3 * MIB))).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(errorCode(group.storage, "r1/x", 2, plain(2, 3 * MIB)))
+        .isEqualTo(ErrorCode.TOO_SMALL);
     assertThat(info(group.storage).sizeBytes()).isEqualTo(2 * MIB);
   }
 
@@ -148,10 +150,10 @@ class ResizeTest {
   void aResizeRefusesShrinkingAndOlderOrForeignRecords() throws Exception {
     group.addVolume(2 * MIB, 1);
     group.backUp("r1/backup", 2);
-    for (TwinGroup.Server server : List.of(group.storage, group.archive)) {
-      assertThat(refusal(server, "r2/x", 3, plain(2, MIB))).isEqualTo(ErrorCode.WOULD_SHRINK);
+    for (InMemoryGroup.Server server : List.of(group.storage, group.archive)) {
+      assertThat(errorCode(server, "r2/x", 3, plain(2, MIB))).isEqualTo(ErrorCode.WOULD_SHRINK);
       resized(server, "r3", 4, plain(3, 2 * MIB));
-      assertThat(refusal(server, "r4/x", 5, plain(2, 2 * MIB)))
+      assertThat(errorCode(server, "r4/x", 5, plain(2, 2 * MIB)))
           .isEqualTo(ErrorCode.VERSION_CONFLICT);
       VolumeRecord other =
           VolumeRecord.builder()
@@ -164,7 +166,7 @@ class ResizeTest {
               .archives(List.of("a0"))
               .primary("a0")
               .build();
-      assertThat(refusal(server, "r5/x", 5, other)).isEqualTo(ErrorCode.VERSION_CONFLICT);
+      assertThat(errorCode(server, "r5/x", 5, other)).isEqualTo(ErrorCode.VERSION_CONFLICT);
     }
   }
 
@@ -177,7 +179,7 @@ class ResizeTest {
     resized(group.archive, "r3", 4, plain(3, 2 * MIB));
     resized(group.storage, "r3", 4, plain(3, 2 * MIB));
     group.backUp("r4/backup", 5);
-    assertThat(refusal(group.archive, "r5/x", 4, plain(4, 3 * MIB))).isEqualTo(ErrorCode.FENCED);
+    assertThat(errorCode(group.archive, "r5/x", 4, plain(4, 3 * MIB))).isEqualTo(ErrorCode.FENCED);
   }
 
   /** Once the storage has the answer, the transfer must not block the next operation. */
@@ -186,10 +188,10 @@ class ResizeTest {
     group.addVolume(2 * MIB, 1);
     AtomicReference<BackstayException> refused = new AtomicReference<>();
     group.archive.saying =
-        said -> {
-          if (!(said instanceof Message.Committed)) return;
+        message -> {
+          if (!(message instanceof Message.Committed)) return;
           try {
-            group.archive.start("r2/a0", 3, TwinGroup.resize(plain(2, 3 * MIB)));
+            group.archive.start("r2/a0", 3, InMemoryGroup.resizeWork(plain(2, 3 * MIB)));
           } catch (BackstayException e) {
             refused.set(e);
           } catch (IOException | InterruptedException e) {
@@ -204,7 +206,7 @@ class ResizeTest {
   // ---- logged
 
   private void addLogged() throws Exception {
-    group.storage.start("add/s0", 1, TwinGroup.add(logged(1, MIB)));
+    group.storage.start("add/s0", 1, InMemoryGroup.addWork(logged(1, MIB)));
     assertThat(group.storage.await("add/s0").state()).isEqualTo(State.DONE);
   }
 
@@ -216,9 +218,9 @@ class ResizeTest {
     assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
     assertThat(group.storage.disk.devices().examine(logged(1, MIB).device()).sizeBytes())
         .isEqualTo(3 * MIB);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
-    assertThat(refusal(group.storage, "r2/x", 3, logged(3, 2 * MIB)))
+    assertThat(errorCode(group.storage, "r2/x", 3, logged(3, 2 * MIB)))
         .isEqualTo(ErrorCode.WOULD_SHRINK);
   }
 
@@ -230,12 +232,12 @@ class ResizeTest {
     group.storage.disk.beforeEachOperation(operation -> {
       if (!operation.startsWith("extend")) return;
       group.storage.disk.beforeEachOperation(_ -> {});
-      group.storage.disk.processDeath();
+      group.storage.disk.killProcess();
       died.set(true);
     });
-    group.storage.start("r1/s0", 2, TwinGroup.resize(logged(2, 3 * MIB)));
+    group.storage.start("r1/s0", 2, InMemoryGroup.resizeWork(logged(2, 3 * MIB)));
     while (!died.get()) Thread.onSpinWait();
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     assertThat(group.storage.await("r1/s0").state()).isEqualTo(State.DONE);
     assertThat(info(group.storage).sizeBytes()).isEqualTo(3 * MIB);
   }
@@ -245,13 +247,13 @@ class ResizeTest {
     addLogged();
     group.storage.service.handle(
         new Peer("g", "operator", Role.OPERATOR), new Command.StopVolume("vol0"));
-    assertThat(refusal(group.storage, "r1/x", 2, logged(2, 3 * MIB)))
+    assertThat(errorCode(group.storage, "r1/x", 2, logged(2, 3 * MIB)))
         .isEqualTo(ErrorCode.WRONG_STATE);
   }
 
   @Test
   void aStorageOrAnArchiveThatDoesNotKnowTheVolumeSaysSo() throws Exception {
-    for (TwinGroup.Server server : List.of(group.storage, group.archive))
-      assertThat(refusal(server, "r1/x", 1, plain(1, MIB))).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
+    for (InMemoryGroup.Server server : List.of(group.storage, group.archive))
+      assertThat(errorCode(server, "r1/x", 1, plain(1, MIB))).isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 }

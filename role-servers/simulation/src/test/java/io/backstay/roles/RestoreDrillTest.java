@@ -16,10 +16,10 @@ import org.junit.jupiter.api.Timeout;
 /** An archive rehearses a restore and leaves no files behind (rule P17). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class RestoreDrillTest {
-  private static final int BYTES = 6 * TwinGroup.MIB + 8192 + 512;
+  private static final int BYTES = 6 * InMemoryGroup.MIB + 8192 + 512;
   private static final String VOLUME = "/state/volumes/vol0";
 
-  private final TwinGroup group = new TwinGroup();
+  private final InMemoryGroup group = new InMemoryGroup();
 
   @BeforeEach
   void begin() throws Exception {
@@ -30,7 +30,7 @@ class RestoreDrillTest {
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   private OperationReport drill() throws Exception {
@@ -49,7 +49,8 @@ class RestoreDrillTest {
   }
 
   private void assertNothingLeft() throws Exception {
-    assertThat(group.archive.disk.directory(VOLUME).list()).noneMatch(it -> it.contains("drill"));
+    assertThat(group.archive.disk.directory(VOLUME).list())
+        .noneMatch(file -> file.contains("drill"));
   }
 
   @Test
@@ -78,7 +79,7 @@ class RestoreDrillTest {
     group.archive.start("run/drill", 0, new RestoreDrillRequest(0));
     written.await();
     group.archive.disk.beforeEachOperation(_ -> {});
-    group.archive.die();
+    group.archive.kill();
     dead.countDown();
     assertThat(group.archive.disk.directory(VOLUME).list()).contains("drill.raw");
     group.archive.start();
@@ -95,15 +96,15 @@ class RestoreDrillTest {
 
   @Test
   void damageIsFound() throws Exception {
-    group.archive.disk.rot(VOLUME + "/image-000000.raw", 5 * TwinGroup.MIB, 3);
-    assertThat(TwinGroup.refusal(drill())).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    group.archive.disk.flipBit(VOLUME + "/image-000000.raw", 5 * InMemoryGroup.MIB, 3);
+    assertThat(InMemoryGroup.errorCode(drill())).isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertNothingLeft();
   }
 
   @Test
   void anArchiveWithoutSpaceRefuses() throws Exception {
-    group.archive.disk.capacity(BYTES + TwinGroup.MIB);
-    assertThat(TwinGroup.refusal(drill())).isEqualTo(ErrorCode.TOO_SMALL);
+    group.archive.disk.capacity(BYTES + InMemoryGroup.MIB);
+    assertThat(InMemoryGroup.errorCode(drill())).isEqualTo(ErrorCode.TOO_SMALL);
     assertNothingLeft();
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -36,11 +36,11 @@ class RetainTest {
   private static final RetentionPolicy LAST_HUNDRED =
       new RetentionPolicy(100, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
 
-  private TwinGroup group;
+  private InMemoryGroup group;
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   private WorkResult done(String operation, Work work) throws Exception {
@@ -60,8 +60,8 @@ class RetainTest {
 
   @Test
   void pointsOfALogAreMergedAndTheRemainingOnesAreCorrect() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
-    LoggedSource source = new LoggedSource(group, 8 * MIB);
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+    LoggedVolumeFixture source = new LoggedVolumeFixture(group, 8 * MIB);
     group.start();
     group.proxy.start();
     source.add(ShippingSettings.defaults(List.of("p0")));
@@ -72,7 +72,7 @@ class RetainTest {
       if (i == 2) source.snapshot("before-upgrade");
       else source.snapshotWithoutLabel("run/" + i);
     }
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     long first = gids().getFirst();
     keepLastTwo();
     List<RemovalDecision> dispositions = planned();
@@ -85,21 +85,22 @@ class RetainTest {
             .toList();
     assertThat(gids()).contains(first).containsExactlyElementsOf(staying);
     for (long gid : gids()) if (source.history.containsKey(gid)) source.assertRestored(gid);
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     assertThat(gids()).containsExactlyElementsOf(staying);
     assertThat(((WorkResult.Retained) done("again", new Work.Retain())).removed()).isZero();
   }
 
   private List<RemovalDecision> planned() throws Exception {
-    Reply reply = group.archive.service.handle(TwinGroup.WORKER, Command.PlanRetention.of("vol0"));
+    Reply reply =
+        group.archive.service.handle(InMemoryGroup.WORKER, Command.PlanRetention.of("vol0"));
     return group.decisions(reply);
   }
 
   /** Rule T1: a lock cannot be lifted by a grant, a later policy or a release. */
   @Test
   void nothingRemovesALockedPoint() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
-    LoggedSource source = new LoggedSource(group, 4 * MIB);
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+    LoggedVolumeFixture source = new LoggedVolumeFixture(group, 4 * MIB);
     group.start();
     group.proxy.start();
     source.add(ShippingSettings.defaults(List.of("p0")));
@@ -107,34 +108,36 @@ class RetainTest {
     source.backUp("run/full");
     source.write(5);
     source.snapshot("before-upgrade");
-    long locked = source.newest();
+    long locked = source.newestGid();
     source.write(5);
     source.snapshot("later");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     Duration lock = Duration.ofDays(30);
     RetentionPolicy locking =
         new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC, lock);
     set("lock", locking);
     set("no-lock", LAST_TWO);
     group.archive.service.handle(
-        TwinGroup.WORKER, new Command.ReleaseHold("lock/" + locked, "vol0"));
-    group.archive.dieAndStart();
+        InMemoryGroup.WORKER, new Command.ReleaseHold("lock/" + locked, "vol0"));
+    group.archive.killAndRestart();
 
-    Point point = group.points().stream().filter(one -> one.gid() == locked).findFirst().get();
+    Point point =
+        group.points().stream().filter(listed -> listed.gid() == locked).findFirst().get();
     assertThat(point.lockedUntil()).contains(point.time().plus(lock));
     assertRefused(
         new Work.DeletePoint(
-            locked, Optional.of(TwinGroup.grant("delete-point", Long.toString(locked), "delete"))));
-    long newest = source.newest();
+            locked,
+            Optional.of(InMemoryGroup.grant("delete-point", Long.toString(locked), "delete"))));
+    long newest = source.newestGid();
     assertRefused(
         new Work.Apply(
-            newest, Optional.of(TwinGroup.grant("apply", Long.toString(newest), "apply"))));
+            newest, Optional.of(InMemoryGroup.grant("apply", Long.toString(newest), "apply"))));
     done("retain", new Work.Retain());
     assertThat(gids()).contains(locked);
   }
 
   private void set(String nonce, RetentionPolicy policy) throws Exception {
-    done(nonce, TwinGroup.setRetention(policy, nonce));
+    done(nonce, InMemoryGroup.setRetentionWork(policy, nonce));
   }
 
   private void assertRefused(Work work) {
@@ -145,7 +148,7 @@ class RetainTest {
 
   @Test
   void imagesOfAPlainVolumeAreRemoved() throws Exception {
-    group = new TwinGroup();
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
@@ -157,21 +160,21 @@ class RetainTest {
   /** Rule G4. */
   @Test
   void aBackupWaitsForRetentionWhileRestoresWork() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
     group.start();
     byte[] content = group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     keepLastTwo();
-    group.whenDestroying(_ -> new Reply.Refused(ErrorInfo.of(ErrorCode.STARTING, "not yet")));
+    group.stubDestroyCheck(_ -> new Reply.Refused(ErrorInfo.of(ErrorCode.STARTING, "not yet")));
     group.archive.start("retain", 0, new Work.Retain());
-    group.storage.start("run/due", 10, group.backup());
+    group.storage.start("run/due", 10, group.backupWork());
     assertThat(group.storage.awaitWaiting("run/due")).endsWith("retain of vol0 must finish first");
-    assertThat(group.restored("restore", 1, "/restore/1")).isEqualTo(content);
+    assertThat(group.restoreAndRead("restore", 1, "/restore/1")).isEqualTo(content);
     assertThatThrownBy(() -> group.archive.start("second", 0, new Work.Retain()))
         .isInstanceOfSatisfying(
             BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(ErrorCode.BUSY));
 
-    group.whenDestroying(_ -> new Reply.Done());
+    group.stubDestroyCheck(_ -> new Reply.Done());
     assertThat(group.storage.await("run/due").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(gids()).containsExactly(0L, 3L, 4L, 5L);
   }
@@ -179,22 +182,22 @@ class RetainTest {
   /** Rule G11: retention and replication push other operations out of the ledger. */
   @Test
   void knownDamageAndTheLastVerificationOutliveTheLedger() throws Exception {
-    group = new TwinGroup();
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     group.backUp("run/full", 2);
     keepLastTwo();
     done("intact", new Work.Verify(0, 0));
-    group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", MIB, 7);
+    group.archive.disk.flipBit("/state/volumes/vol0/image-000000.raw", MIB, 7);
     group.archive.start("damaged", 0, new Work.Verify(0, 0));
-    assertThat(TwinGroup.refusal(group.archive.await("damaged")))
+    assertThat(InMemoryGroup.errorCode(group.archive.await("damaged")))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);
     for (int i = 0; i < 110; i++) done("retain/" + i, new Work.Retain());
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
 
     assertThatThrownBy(() -> group.archive.watch("damaged")).isInstanceOf(BackstayException.class);
     assertThat(group.archive.watch("intact").state()).isEqualTo(OperationReport.State.DONE);
-    Reply volumes = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply volumes = group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     assertThat(((Reply.Volumes) volumes).find("vol0").orElseThrow().problems())
         .extracting(ReportedProblem::kind)
         .containsExactly(ReportedProblem.Kind.DAMAGED);
@@ -202,8 +205,8 @@ class RetainTest {
 
   /** Rule U13: the policy may have been meant for another volume. */
   @Test
-  void pointsKeptByThePreviousPolicyStayAFewDaysLonger() throws Exception {
-    group = new TwinGroup();
+  void pointsRetainedByThePreviousPolicyStayAFewDaysLonger() throws Exception {
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
@@ -220,7 +223,7 @@ class RetainTest {
   /** One policy for many volumes, which also applies to volumes that are added later. */
   @Test
   void aVolumeWithoutAPolicyUsesTheSharedOne() throws Exception {
-    group = new TwinGroup();
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
@@ -237,14 +240,14 @@ class RetainTest {
 
   @Test
   void aShortenedSharedPolicyWaitsToo() throws Exception {
-    group = new TwinGroup();
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     done("long", retaining("*", LAST_HUNDRED));
-    group.archive.dieAndStart();
+    group.archive.killAndRestart();
     Command plan = new Command.PlanRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
-    assertThat(group.decisions(group.archive.service.handle(TwinGroup.WORKER, plan)))
+    assertThat(group.decisions(group.archive.service.handle(InMemoryGroup.WORKER, plan)))
         .hasSize(5)
         .allMatch(RemovalDecision::isRetained);
     done("short", retaining("*", LAST_TWO));
@@ -256,12 +259,12 @@ class RetainTest {
 
   private static Work retaining(String volumes, RetentionPolicy policy) {
     byte[] shared = Cbor.write(new SharedRetention("g", volumes, policy));
-    return new Work.Retain(Optional.of(TwinGroup.signed(shared)));
+    return new Work.Retain(Optional.of(InMemoryGroup.signed(shared)));
   }
 
   @Test
   void nothingIsRemovedWithoutASignedPolicy() throws Exception {
-    group = new TwinGroup();
+    group = new InMemoryGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
     group.backUp("run/full", 2);

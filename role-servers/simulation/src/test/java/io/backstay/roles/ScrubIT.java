@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.chain.Diff;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Rules Q1 and Q2: the scrub finds damage in each kind of file, and it is healed or named. */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class ScrubIT extends TwoArchives {
+class ScrubIT extends ReplicationFixture {
   private static final String VOLUME = "/state/volumes/vol0/";
   private static final String IMAGE = VOLUME + "image-000000.raw";
   private static final String SUMS = VOLUME + "image-000000.sums";
@@ -39,7 +39,7 @@ class ScrubIT extends TwoArchives {
   private static final long IN_AN_ENTRY = 8192 + 128 + 9;
   private static final long IN_A_BLOCK = 5 * MIB + 70_000;
 
-  private final ScrubTime clock = new ScrubTime(time);
+  private final ScrubEnv clock = new ScrubEnv(time);
   private int runs;
 
   @Override
@@ -49,14 +49,14 @@ class ScrubIT extends TwoArchives {
 
   @Override
   @BeforeEach
-  void begin() throws Exception {
-    super.begin();
-    replicated();
+  void setUp() throws Exception {
+    super.setUp();
+    runReplication();
   }
 
-  private WorkResult.Scrubbed scrub(TwinGroup.Server archive) throws Exception {
+  private WorkResult.Scrubbed scrub(InMemoryGroup.Server archive) throws Exception {
     return (WorkResult.Scrubbed)
-        done(archive, new ScrubRequest(ScrubRequest.Scope.POOL_AND_VOLUME), 0);
+        runToCompletion(archive, new ScrubRequest(ScrubRequest.Scope.POOL_AND_VOLUME), 0);
   }
 
   private OperationReport run(Work work) throws Exception {
@@ -65,21 +65,21 @@ class ScrubIT extends TwoArchives {
     return group.archive.await(operation);
   }
 
-  static Reply.VolumeInfo info(TwinGroup.Server archive) throws Exception {
-    Reply reply = archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+  static Reply.VolumeInfo info(InMemoryGroup.Server archive) throws Exception {
+    Reply reply = archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private static Optional<ScrubInfo.Damage> damage(TwinGroup.Server archive) throws Exception {
+  private static Optional<ScrubInfo.Damage> damage(InMemoryGroup.Server archive) throws Exception {
     return info(archive).scrub().flatMap(ScrubInfo::damage);
   }
 
-  private static Optional<String> ofNewPoints(TwinGroup.Server archive) throws Exception {
+  private static Optional<String> ofNewPoints(InMemoryGroup.Server archive) throws Exception {
     return info(archive).archive().orElseThrow().damage();
   }
 
   /** The largest diff, or its sidecar. */
-  private static String diffFile(TwinGroup.Server archive, boolean sidecar) throws Exception {
+  private static String diffFile(InMemoryGroup.Server archive, boolean sidecar) throws Exception {
     Directory diffs = archive.disk.directory(VOLUME + "diffs");
     String largest = "";
     for (String name : diffs.list())
@@ -93,16 +93,17 @@ class ScrubIT extends TwoArchives {
   }
 
   /** Lets the clock reach the next pass, and waits until that pass is complete. */
-  static void awaitPass(JumpingTime time, TwinGroup.Server archive) throws Exception {
-    LoggedSource.await(() -> info(archive).scrub().isPresent());
+  static void awaitPass(JumpingClockEnv time, InMemoryGroup.Server archive) throws Exception {
+    LoggedVolumeFixture.await(() -> info(archive).scrub().isPresent());
     Instant before = info(archive).scrub().orElseThrow().unreadSince();
     time.jump(Duration.ofDays(8));
-    LoggedSource.await(() -> info(archive).scrub().orElseThrow().unreadSince().isAfter(before));
+    LoggedVolumeFixture.await(
+        () -> info(archive).scrub().orElseThrow().unreadSince().isAfter(before));
   }
 
   @Test
   void damagedSecondCopiesAreRewrittenAtEitherArchive() throws Exception {
-    for (TwinGroup.Server archive : List.of(group.archive, group.otherArchive)) {
+    for (InMemoryGroup.Server archive : List.of(group.archive, group.otherArchive)) {
       assertThat(scrub(archive).repaired()).isZero();
       String sidecar = diffFile(archive, true);
       List<Map.Entry<String, Long>> places =
@@ -113,14 +114,16 @@ class ScrubIT extends TwoArchives {
               Map.entry(SUMS + "-copy", IN_AN_ENTRY),
               Map.entry(VOLUME + "image-000000.note", 80L),
               Map.entry(sidecar, 20L),
-              Map.entry(sidecar, TwinGroup.read(archive.disk, sidecar).length - 9L));
+              Map.entry(sidecar, InMemoryGroup.read(archive.disk, sidecar).length - 9L));
       for (Map.Entry<String, Long> place : places) {
-        byte[] intact = TwinGroup.read(archive.disk, place.getKey());
-        archive.disk.rot(place.getKey(), place.getValue(), 1);
+        byte[] intact = InMemoryGroup.read(archive.disk, place.getKey());
+        archive.disk.flipBit(place.getKey(), place.getValue(), 1);
         WorkResult.Scrubbed result = scrub(archive);
         assertThat(result.repaired()).as("%s", place).isEqualTo(1);
         assertThat(result.damage()).isEmpty();
-        assertThat(TwinGroup.read(archive.disk, place.getKey())).as("%s", place).isEqualTo(intact);
+        assertThat(InMemoryGroup.read(archive.disk, place.getKey()))
+            .as("%s", place)
+            .isEqualTo(intact);
       }
       assertThat(info(archive).problems()).isEmpty();
     }
@@ -129,22 +132,22 @@ class ScrubIT extends TwoArchives {
   /** Any operation rewrites the metadata, so only the scrub that runs by itself can show this. */
   @Test
   void eitherCopyOfTheMetadataIsRewritten() throws Exception {
-    TwinGroup.Server archive = group.otherArchive;
+    InMemoryGroup.Server archive = group.otherArchive;
     for (String file : List.of(VOLUME + "metadata", VOLUME + "metadata-copy")) {
-      byte[] intact = TwinGroup.read(archive.disk, file);
-      archive.disk.rot(file, 200, 1);
+      byte[] intact = InMemoryGroup.read(archive.disk, file);
+      archive.disk.flipBit(file, 200, 1);
       awaitPass(time, archive);
-      assertThat(TwinGroup.read(archive.disk, file)).isEqualTo(intact);
+      assertThat(InMemoryGroup.read(archive.disk, file)).isEqualTo(intact);
     }
   }
 
   @Test
   void aSecondArchiveFindsDamageByItselfAndIsHealed() throws Exception {
-    TwinGroup.Server archive = group.otherArchive;
-    archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
-    archive.disk.rot(diffFile(archive, false), 5000, 1);
+    InMemoryGroup.Server archive = group.otherArchive;
+    archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    archive.disk.flipBit(diffFile(archive, false), 5000, 1);
     awaitPass(time, archive);
-    archive.dieAndStart();
+    archive.killAndRestart();
 
     assertThat(damage(archive).orElseThrow().files()).hasSize(2);
     assertThat(damage(archive).orElseThrow().comparable()).isFalse();
@@ -154,7 +157,7 @@ class ScrubIT extends TwoArchives {
     assertThat(ofNewPoints(archive)).isPresent();
     assertThat(damage(group.archive)).isEmpty();
 
-    done(archive, new HealRequest("a0"), 0);
+    runToCompletion(archive, new HealRequest("a0"), 0);
     assertThat(damage(archive)).isEmpty();
     assertThat(info(archive).problems()).isEmpty();
     assertThat(scrub(archive).damage()).isEmpty();
@@ -162,19 +165,19 @@ class ScrubIT extends TwoArchives {
 
   @Test
   void damageThatNoArchiveCanHealStaysNamedAfterAHashBackup() throws Exception {
-    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
-    group.otherArchive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    group.otherArchive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).hasSize(1);
-    assertThat(TwinGroup.refusal(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
+    assertThat(InMemoryGroup.errorCode(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
     ScrubInfo.Damage found = damage(group.archive).orElseThrow();
     assertThat(found.comparable()).isTrue();
     assertThat(ofNewPoints(group.archive)).isPresent();
 
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
-    long gid = ((WorkResult.BackedUp) done(group.storage, backup, 30)).gid();
+    long gid = ((WorkResult.BackedUp) runToCompletion(group.storage, backup, 30)).gid();
     source.awaitPoint(gid);
-    snapshots(1);
-    source.assertRestored(source.newest());
+    takeSnapshots(1);
+    source.assertRestored(source.newestGid());
 
     // Finding the same damage again must not doubt the new points, or the repair would never end.
     List<Point> old = group.points().stream().filter(point -> point.gid() < gid).toList();
@@ -186,7 +189,7 @@ class ScrubIT extends TwoArchives {
     assertThat(ofNewPoints(group.archive)).isEmpty();
     assertThat(scrub(group.archive).healRecommended()).isFalse();
 
-    group.archive.disk.rot(IMAGE, 11 * MIB, 1);
+    group.archive.disk.flipBit(IMAGE, 11 * MIB, 1);
     scrub(group.archive);
     assertThat(ofNewPoints(group.archive)).as("after new damage in the same image").isPresent();
   }
@@ -194,19 +197,21 @@ class ScrubIT extends TwoArchives {
   @Test
   void aDiffWithoutAnIntactSidecarIsNamedUntilItIsReplicatedAgain() throws Exception {
     String sidecar = diffFile(group.archive, true);
-    group.archive.disk.rot(sidecar, 20, 1);
-    group.archive.disk.rot(sidecar, TwinGroup.read(group.archive.disk, sidecar).length - 9, 1);
+    group.archive.disk.flipBit(sidecar, 20, 1);
+    group.archive.disk.flipBit(
+        sidecar, InMemoryGroup.read(group.archive.disk, sidecar).length - 9, 1);
     assertThat(scrub(group.archive).damage()).singleElement().asString().contains("is unusable");
     assertThat(info(group.archive).findProblem(ReportedProblem.Kind.DIFFS_MISSING)).isPresent();
-    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    runToCompletion(
+        group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(damage(group.archive)).isEmpty();
   }
 
   @Test
   void damageThatHasDisappearedIsWithdrawn() throws Exception {
-    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).hasSize(1);
-    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).isEmpty();
     assertThat(info(group.archive).problems()).isEmpty();
   }
@@ -215,9 +220,9 @@ class ScrubIT extends TwoArchives {
   @Test
   void aMergeAndAnApplyDuringAScrubRaiseNoAlarm() throws Exception {
     long shared = replicas().getLast().gid();
-    group.otherArchive.die();
-    done(group.archive, new ScrubRequest(ScrubRequest.Scope.VOLUME), 0);
-    snapshots(3);
+    group.otherArchive.kill();
+    runToCompletion(group.archive, new ScrubRequest(ScrubRequest.Scope.VOLUME), 0);
+    takeSnapshots(3);
     Semaphore held = new Semaphore(0);
     Semaphore released = new Semaphore(0);
     AtomicInteger pauses = new AtomicInteger();
@@ -233,16 +238,16 @@ class ScrubIT extends TwoArchives {
     held.acquire();
 
     long newest = group.points().getLast().gid();
-    var mergeGrant = TwinGroup.grant("merge", shared + "-" + newest, "merge");
-    done(group.archive, new Work.Merge(shared, newest, Optional.of(mergeGrant)), 99);
-    var applyGrant = TwinGroup.grant("apply", Long.toString(shared), "apply");
-    done(group.archive, new Work.Apply(shared, Optional.of(applyGrant)), 100);
+    var mergeGrant = InMemoryGroup.grant("merge", shared + "-" + newest, "merge");
+    runToCompletion(group.archive, new Work.Merge(shared, newest, Optional.of(mergeGrant)), 99);
+    var applyGrant = InMemoryGroup.grant("apply", Long.toString(shared), "apply");
+    runToCompletion(group.archive, new Work.Apply(shared, Optional.of(applyGrant)), 100);
     released.release();
 
-    LoggedSource.await(
+    LoggedVolumeFixture.await(
         () -> info(group.archive).scrub().orElseThrow().unreadSince().isAfter(before));
     assertThat(info(group.archive).problems()).isEmpty();
     assertThat(damage(group.archive)).isEmpty();
-    source.assertRestored(source.newest());
+    source.assertRestored(source.newestGid());
   }
 }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ServingIT {
   private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
 
-  @RegisterExtension final TwinGroup group = new TwinGroup();
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
 
   @BeforeEach
   void add() throws Exception {
@@ -48,7 +48,7 @@ class ServingIT {
             .version(1)
             .volume("vol0")
             .kind(VolumeKind.LOGGED)
-            .sizeBytes(TwinGroup.MIB)
+            .sizeBytes(InMemoryGroup.MIB)
             .device(own.data())
             .storage("s0")
             .archives(List.of("a0"))
@@ -62,7 +62,7 @@ class ServingIT {
                         LogFullPolicy.BLOCK,
                         WriteLogConfig.CUT_SECONDS)))
             .build();
-    group.storage.start("add/s0", 1, TwinGroup.add(record));
+    group.storage.start("add/s0", 1, InMemoryGroup.addWork(record));
     assertThat(group.storage.await("add/s0").state()).isEqualTo(OperationReport.State.DONE);
   }
 
@@ -78,7 +78,7 @@ class ServingIT {
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private ErrorCode refusal(Peer peer, Command command) {
+  private ErrorCode errorCode(Peer peer, Command command) {
     BackstayException[] found = new BackstayException[1];
     assertThatThrownBy(() -> ask(peer, command))
         .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
@@ -93,15 +93,15 @@ class ServingIT {
     assertThat(stopped.state()).isEqualTo("STOPPED");
     assertThat(stopped.log()).isEmpty();
     assertThat(one(ask(OPERATOR, new Command.StopVolume("vol0")))).isEqualTo(stopped);
-    assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.empty())))
+    assertThat(errorCode(OPERATOR, new Command.TakeSnapshot("vol0", Optional.empty())))
         .isEqualTo(ErrorCode.WRONG_STATE);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     assertThat(volume().state()).isEqualTo("STOPPED");
     Reply.VolumeInfo started = one(ask(OPERATOR, new Command.StartVolume("vol0")));
     assertThat(started.state()).isEqualTo("SYNC_READY");
     assertThat(started.log().orElseThrow().nbdUri()).isEqualTo(uri);
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0")))).isEqualTo(started);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     assertThat(volume().log()).isPresent();
   }
 
@@ -109,13 +109,13 @@ class ServingIT {
   @Test
   void theContentIdChangesWithAnAcceptedLossButNotWithARestartOrAGap() throws Exception {
     String uri = volume().log().orElseThrow().nbdUri();
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     ask(OPERATOR, new Command.ResetVolume("vol0", Integer.MAX_VALUE));
     assertThat(volume().log().orElseThrow().nbdUri()).isEqualTo(uri);
 
-    group.storage.disk.devices().delete(group.ownPlace().log());
+    group.storage.disk.devices().delete(group.defaultPaths().log());
     group.storage.disk.powerLoss(new Random(1));
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     assertThat(volume().log()).isEmpty();
     ask(OPERATOR, new Command.AcceptLoss("vol0"));
     assertThat(volume().log().orElseThrow().nbdUri()).startsWith("memory:vol0.").isNotEqualTo(uri);
@@ -123,9 +123,9 @@ class ServingIT {
 
   @Test
   void aVolumeThatIsSlowToOpenIsNotReportedAsHealthy() throws Exception {
-    String log = group.ownPlace().log();
+    String log = group.defaultPaths().log();
     Semaphore slowDisk = new Semaphore(0);
-    group.storage.die();
+    group.storage.kill();
     group.storage.disk.beforeEachOperation(operation -> {
       if (operation.startsWith("open") && operation.contains(log))
         slowDisk.acquireUninterruptibly();
@@ -134,7 +134,7 @@ class ServingIT {
     assertThat(volume().findProblem(ReportedProblem.Kind.OPENING)).isPresent();
 
     slowDisk.release(1000);
-    while (volume().log().isEmpty()) TwinGroup.pause();
+    while (volume().log().isEmpty()) InMemoryGroup.pause();
     assertThat(volume().problems()).isEmpty();
   }
 
@@ -142,17 +142,19 @@ class ServingIT {
   void aStoppedVolumeCanBeCleared() throws Exception {
     ask(OPERATOR, new Command.StopVolume("vol0"));
     group.storage.start(
-        "clear/s0", 2, new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", "", "n"))));
+        "clear/s0",
+        2,
+        new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "n"))));
     assertThat(group.storage.await("clear/s0").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(volume().state()).isEqualTo("CLEAR");
-    assertThat(refusal(OPERATOR, new Command.StartVolume("vol0")))
+    assertThat(errorCode(OPERATOR, new Command.StartVolume("vol0")))
         .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
   }
 
   /** Rule M2. */
   @Test
   void snapshotsAreRefusedInALocalSession() throws Exception {
-    assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.of("x"))))
+    assertThat(errorCode(OPERATOR, new Command.TakeSnapshot("vol0", Optional.of("x"))))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
   }
 
@@ -174,8 +176,8 @@ class ServingIT {
     String state = new String(own.read("log-state"), StandardCharsets.UTF_8);
     Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
     assertThat(tail.find()).isTrue();
-    group.storage.disk.sharedMemories().delete(tail.group(1));
-    group.storage.dieAndStart();
+    group.storage.disk.sharedMemoryStore().delete(tail.group(1));
+    group.storage.killAndRestart();
     assertThat(volume().findProblem(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0"))).log()).isEmpty();
     assertThat(one(ask(OPERATOR, new Command.AcceptLoss("vol0"))).log()).isPresent();
@@ -191,7 +193,7 @@ class ServingIT {
             new Command.StartVolume("vol0"),
             new Command.ResetVolume("vol0", 0),
             new Command.AcceptLoss("vol0")))
-      assertThat(refusal(TwinGroup.WORKER, command)).isEqualTo(ErrorCode.NOT_AUTHORISED);
+      assertThat(errorCode(InMemoryGroup.WORKER, command)).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(volume().log().orElseThrow().session()).isZero();
   }
 

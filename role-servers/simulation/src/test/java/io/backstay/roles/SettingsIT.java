@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,12 +32,12 @@ class SettingsIT {
   /** At this rate, 1 MiB takes longer than the test's timeout. */
   private static final long CRAWL = 8 << 10;
 
-  private TwinGroup group;
-  private LoggedSource source;
+  private InMemoryGroup group;
+  private LoggedVolumeFixture source;
 
   private void begin(Env env, ShippingSettings shipping) throws Exception {
-    group = new TwinGroup(env);
-    source = new LoggedSource(group, BYTES);
+    group = new InMemoryGroup(env);
+    source = new LoggedVolumeFixture(group, BYTES);
     group.start();
     group.proxy.start();
     group.otherProxy.start();
@@ -47,7 +47,7 @@ class SettingsIT {
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   private static ShippingSettings by(
@@ -63,8 +63,8 @@ class SettingsIT {
     return by(LogReleasePolicy.PROXY, Compression.NONE, log, diffs);
   }
 
-  private static Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+  private static Reply.VolumeInfo info(InMemoryGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
@@ -74,30 +74,30 @@ class SettingsIT {
 
   private void snapshotAtTheProxy(String operation) throws Exception {
     source.snapshot(operation);
-    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
+    LoggedVolumeFixture.await(() -> source.shipping().unsentBytes() == 0);
   }
 
   private void assertRestorable() throws Exception {
-    source.awaitPoint(source.newest());
-    source.assertRestored(source.newest());
+    source.awaitPoint(source.newestGid());
+    source.assertRestored(source.newestGid());
   }
 
   @Test
   void aNewCompressionAppliesToTheNextDiffAndSoonReachesAllServers() throws Exception {
-    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
-    group.archive.die();
+    begin(AcceleratedEnv.withFactor(FASTER), compressed(Compression.DEFAULT));
+    group.archive.kill();
     source.put(0, "the same again  ".repeat(4 * MIB / 16).getBytes());
     snapshotAtTheProxy("run/small");
     assertThat(waitingBytes()).isLessThan(MIB);
-    source.set(2, compressed(Compression.NONE));
-    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2);
+    source.setRecord(2, compressed(Compression.NONE));
+    LoggedVolumeFixture.await(() -> info(group.proxy).recordVersion() == 2);
     source.put(4 * MIB, "the same again  ".repeat(4 * MIB / 16).getBytes());
     snapshotAtTheProxy("run/large");
     assertThat(waitingBytes()).isGreaterThan(4 * MIB);
     group.archive.start();
     assertRestorable();
     assertThat(info(group.archive).recordVersion()).isEqualTo(2);
-    group.storage.dieAndStart();
+    group.storage.killAndRestart();
     source.write(20);
     source.snapshot("run/restarted");
     assertRestorable();
@@ -107,25 +107,25 @@ class SettingsIT {
   /** Rule X2: by then, the archive knows that the record does not name this proxy any more. */
   @Test
   void aRemovedProxyStillDeliversItsDiffs() throws Exception {
-    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
-    group.archive.die();
+    begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
+    group.archive.kill();
     source.write(20);
     snapshotAtTheProxy("run/by-p0");
-    long byFormer = source.newest();
-    group.proxy.die();
-    source.set(
+    long byFormer = source.newestGid();
+    group.proxy.kill();
+    source.setRecord(
         2,
         new ShippingSettings(
             List.of("p1"), LogReleasePolicy.PROXY, Compression.DEFAULT, 0, 0L, List.of("p0")));
-    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p1")));
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().equals(Optional.of("p1")));
     source.write(20);
     snapshotAtTheProxy("run/by-p1");
     group.archive.start();
-    LoggedSource.await(() -> info(group.archive).recordVersion() == 2);
+    LoggedVolumeFixture.await(() -> info(group.archive).recordVersion() == 2);
     group.proxy.start();
     assertRestorable();
     source.assertRestored(byFormer);
-    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2 && waitingBytes() == 0);
+    LoggedVolumeFixture.await(() -> info(group.proxy).recordVersion() == 2 && waitingBytes() == 0);
   }
 
   /**
@@ -134,22 +134,22 @@ class SettingsIT {
    */
   @Test
   void aLogSwitchedToWaitForArchivesContinuesAfterTheReleasedPart() throws Exception {
-    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
     source.write(20);
     source.snapshot("run/archived");
     assertRestorable();
-    group.archive.die();
+    group.archive.kill();
     for (String operation : List.of("run/one", "run/two", "run/three")) {
       source.write(20);
       snapshotAtTheProxy(operation);
     }
-    source.set(2, by(LogReleasePolicy.ARCHIVE, Compression.NONE, 0, 0));
-    LoggedSource.await(() -> info(group.proxy).recordVersion() == 2);
+    source.setRecord(2, by(LogReleasePolicy.ARCHIVE, Compression.NONE, 0, 0));
+    LoggedVolumeFixture.await(() -> info(group.proxy).recordVersion() == 2);
     source.write(20);
     snapshotAtTheProxy("run/under-the-new-record");
     group.archive.start();
     assertRestorable();
-    LoggedSource.await(() -> source.shipping().unarchivedBytes() == 0);
+    LoggedVolumeFixture.await(() -> source.shipping().unarchivedBytes() == 0);
   }
 
   @Test
@@ -157,10 +157,10 @@ class SettingsIT {
     begin(Env.system(), atMost(CRAWL, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
-    LoggedSource.await(() -> source.shipping().proxy().isPresent());
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().isPresent());
     assertThat(source.shipping().unsentBytes()).isGreaterThan(4 * MIB);
-    source.set(2, atMost(0, 0));
-    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
+    source.setRecord(2, atMost(0, 0));
+    LoggedVolumeFixture.await(() -> source.shipping().unsentBytes() == 0);
     assertRestorable();
   }
 
@@ -171,8 +171,8 @@ class SettingsIT {
     long half = source.logInfo().capacityBytes() / 2;
     while (source.logInfo().usedBytes() <= half) source.putRandom(0, 4 * MIB);
     source.snapshot("run/half");
-    LoggedSource.await(() -> source.logInfo().usedBytes() < half);
-    source.set(2, atMost(0, 0));
+    LoggedVolumeFixture.await(() -> source.logInfo().usedBytes() < half);
+    source.setRecord(2, atMost(0, 0));
     assertRestorable();
   }
 
@@ -182,7 +182,7 @@ class SettingsIT {
     source.putRandom(0, 4 * MIB);
     snapshotAtTheProxy("run/slow");
     assertThat(waitingBytes()).isGreaterThan(4 * MIB);
-    source.set(2, atMost(0, 0));
+    source.setRecord(2, atMost(0, 0));
     assertRestorable();
   }
 
@@ -200,18 +200,19 @@ class SettingsIT {
   /** Rule X1: there are no writes, so no later cut would release it. */
   @Test
   void aLogStoredAtAProxyIsReleasedAsSoonAsTheSettingAllows() throws Exception {
-    begin(FasterTime.by(FASTER), by(LogReleasePolicy.ARCHIVE, Compression.DEFAULT, 0, 0));
-    group.archive.die();
+    begin(
+        AcceleratedEnv.withFactor(FASTER), by(LogReleasePolicy.ARCHIVE, Compression.DEFAULT, 0, 0));
+    group.archive.kill();
     source.fill();
     snapshotAtTheProxy("run/waits");
     assertThat(source.logInfo().usedBytes()).isGreaterThan(BYTES);
-    source.set(2, compressed(Compression.DEFAULT));
-    LoggedSource.await(() -> source.logInfo().usedBytes() < MIB);
+    source.setRecord(2, compressed(Compression.DEFAULT));
+    LoggedVolumeFixture.await(() -> source.logInfo().usedBytes() < MIB);
   }
 
   @Test
   void aRecordForAnotherVolumeOrLocationIsRefused() throws Exception {
-    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
+    begin(AcceleratedEnv.withFactor(FASTER), compressed(Compression.DEFAULT));
     VolumeRecord other =
         VolumeRecord.builder()
             .version(2)
@@ -224,7 +225,8 @@ class SettingsIT {
             .primary("a0")
             .log(source.record(2, BYTES, ShippingSettings.NONE).log())
             .build();
-    assertThatThrownBy(() -> group.storage.start("set/other", 9, TwinGroup.set(other)))
+    assertThatThrownBy(
+            () -> group.storage.start("set/other", 9, InMemoryGroup.setVolumeWork(other)))
         .isInstanceOfSatisfying(
             BackstayException.class,
             refused -> assertThat(refused.error().code()).isEqualTo(ErrorCode.NOT_FOUND));
@@ -233,7 +235,7 @@ class SettingsIT {
   /** A resize after a settings change that one server missed. */
   @Test
   void aResizeAlsoAppliesTheSettings() throws Exception {
-    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
+    begin(AcceleratedEnv.withFactor(FASTER), compressed(Compression.DEFAULT));
     source.resize(2 * BYTES, 3, compressed(Compression.NONE));
     assertThat(info(group.storage).recordVersion()).isEqualTo(3);
     source.putRandom(2 * BYTES - MIB, MIB);
@@ -244,12 +246,14 @@ class SettingsIT {
   /** The interval was one day. The resize sets it to one second, which takes effect immediately. */
   @Test
   void aResizeAlsoAppliesTheCutInterval() throws Exception {
-    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
     group.storage.start(
-        "set/2", 4, TwinGroup.set(cutEvery(WriteLogConfig.CUT_SECONDS_MAX, 2, BYTES)));
+        "set/2",
+        4,
+        InMemoryGroup.setVolumeWork(cutEvery(WriteLogConfig.CUT_SECONDS_MAX, 2, BYTES)));
     assertThat(group.storage.await("set/2").state()).isEqualTo(OperationReport.State.DONE);
-    Work resize = TwinGroup.resize(cutEvery(1, 3, 2 * BYTES));
-    for (TwinGroup.Server server : List.of(group.archive, group.storage)) {
+    Work resize = InMemoryGroup.resizeWork(cutEvery(1, 3, 2 * BYTES));
+    for (InMemoryGroup.Server server : List.of(group.archive, group.storage)) {
       server.start("resize/" + server.self.name(), 5, resize);
       assertThat(server.await("resize/" + server.self.name()).state())
           .isEqualTo(OperationReport.State.DONE);
@@ -258,7 +262,7 @@ class SettingsIT {
     for (int cut = 0; cut < 3; cut++) {
       long before = newestCut();
       source.write(1);
-      LoggedSource.await(() -> newestCut() > before);
+      LoggedVolumeFixture.await(() -> newestCut() > before);
     }
   }
 

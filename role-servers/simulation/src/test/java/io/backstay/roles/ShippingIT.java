@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Compression;
@@ -33,12 +33,12 @@ class ShippingIT {
   private static final int FASTER = 20;
   private static final ShippingSettings IN_ORDER = ShippingSettings.defaults(List.of("p0", "p1"));
 
-  private TwinGroup group;
-  private LoggedSource source;
+  private InMemoryGroup group;
+  private LoggedVolumeFixture source;
 
   private void begin(Env env, ShippingSettings shipping) throws Exception {
-    group = new TwinGroup(env);
-    source = new LoggedSource(group, BYTES);
+    group = new InMemoryGroup(env);
+    source = new LoggedVolumeFixture(group, BYTES);
     group.start();
     group.proxy.start();
     group.otherProxy.start();
@@ -49,11 +49,11 @@ class ShippingIT {
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   private Reply.DeliveryInfo delivery() throws Exception {
-    Reply reply = group.proxy.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.proxy.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
@@ -64,24 +64,24 @@ class ShippingIT {
   }
 
   private void assertRestorable() throws Exception {
-    source.awaitPoint(source.newest());
-    source.assertRestored(source.newest());
+    source.awaitPoint(source.newestGid());
+    source.assertRestored(source.newestGid());
   }
 
   /** Rule X1. */
   @Test
   void theLogGoesToTheFirstAvailableProxyAndFailsBackWhenThePreferredOneReturns() throws Exception {
-    begin(FasterTime.by(FASTER), IN_ORDER);
-    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
-    group.proxy.die();
+    begin(AcceleratedEnv.withFactor(FASTER), IN_ORDER);
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    group.proxy.kill();
     source.write(20);
     source.snapshot("run/without");
-    LoggedSource.await(() ->
+    LoggedVolumeFixture.await(() ->
         source.shipping().proxy().equals(Optional.of("p1"))
             && source.shipping().unsentBytes() == 0);
     assertThat(source.shipping().failingSince()).isEmpty();
     group.proxy.start();
-    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     source.write(20);
     source.snapshot("run/with");
     assertRestorable();
@@ -92,19 +92,19 @@ class ShippingIT {
   @Test
   void theLogAvoidsAProxyThatIsCutOffFromTheArchive() throws Exception {
     begin(
-        FasterTime.by(FASTER),
+        AcceleratedEnv.withFactor(FASTER),
         new ShippingSettings(
             List.of("p0", "p1"), LogReleasePolicy.ARCHIVE, Compression.DEFAULT, 0, 0L));
-    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     group.proxy.blocked = Set.of("a0");
-    group.archive.dieAndStart(); // This ends the connection that the proxy already has.
+    group.archive.killAndRestart(); // This ends the connection that the proxy already has.
     source.write(20);
     source.snapshot("run/around");
     assertRestorable();
     assertThat(source.shipping().proxy()).contains("p1");
 
     group.proxy.blocked = Set.of();
-    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     source.write(20);
     source.snapshot("run/back");
     assertRestorable();
@@ -121,49 +121,49 @@ class ShippingIT {
   /** Rule X1: by default, the log is no longer needed once a proxy has it. */
   @Test
   void aLogIsReleasedWhenTheProxyHasIt() throws Exception {
-    begin(FasterTime.by(FASTER), releasedBy(LogReleasePolicy.PROXY));
-    group.archive.die();
+    begin(AcceleratedEnv.withFactor(FASTER), releasedBy(LogReleasePolicy.PROXY));
+    group.archive.kill();
     source.fill();
-    LoggedSource.await(this::isReleased);
+    LoggedVolumeFixture.await(this::isReleased);
     assertThat(source.shipping().unarchivedBytes()).isGreaterThan(BYTES);
     group.archive.start();
     source.snapshot("run/after");
     assertRestorable();
-    LoggedSource.await(() -> source.shipping().unarchivedBytes() == 0);
+    LoggedVolumeFixture.await(() -> source.shipping().unarchivedBytes() == 0);
   }
 
   /** Rule X1: with this setting, no data is lost with a proxy's disk. */
   @Test
   void aLogIsKeptUntilTheArchiveHasItIfSoConfigured() throws Exception {
-    begin(FasterTime.by(FASTER), releasedBy(LogReleasePolicy.ARCHIVE));
-    group.archive.die();
+    begin(AcceleratedEnv.withFactor(FASTER), releasedBy(LogReleasePolicy.ARCHIVE));
+    group.archive.kill();
     source.fill();
     source.snapshot("run/before");
-    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
-    group.proxy.die();
+    LoggedVolumeFixture.await(() -> source.shipping().unsentBytes() == 0);
+    group.proxy.kill();
     group.proxy.loseDisk();
     assertThat(isReleased()).isFalse();
     group.proxy.start();
     group.archive.start();
     assertRestorable();
-    LoggedSource.await(this::isReleased);
+    LoggedVolumeFixture.await(this::isReleased);
   }
 
   /** Rule X2, and walb's wdiff-send-error. */
   @Test
   void anArchiveThatRefusesDiffsIsReportedWithTheReasonUntilItAcceptsThem() throws Exception {
-    begin(FasterTime.by(FASTER), IN_ORDER);
+    begin(AcceleratedEnv.withFactor(FASTER), IN_ORDER);
     assertThat(delivery().failingSince()).isEmpty();
-    group.archive.die();
+    group.archive.kill();
     source.write(20);
     source.snapshot("run/waits");
-    LoggedSource.await(() -> delivery().failingSince().isPresent());
+    LoggedVolumeFixture.await(() -> delivery().failingSince().isPresent());
     assertThat(delivery().error()).isPresent();
     assertThat(delivery().diffs()).isPositive();
     assertThat(delivery().oldest()).isPresent();
     group.archive.start();
     assertRestorable();
-    LoggedSource.await(() -> delivery().failingSince().isEmpty());
+    LoggedVolumeFixture.await(() -> delivery().failingSince().isEmpty());
     assertThat(delivery().error()).isEmpty();
     assertThat(delivery().oldest()).isEmpty();
   }
@@ -174,21 +174,22 @@ class ShippingIT {
   @Test
   void aKickSendsPendingDataImmediately() throws Exception {
     begin(
-        FasterTime.patient(FASTER, Duration.ofSeconds(1)),
+        AcceleratedEnv.withoutLongTimeouts(FASTER, Duration.ofSeconds(1)),
         ShippingSettings.defaults(List.of("p0")));
-    group.archive.die();
+    group.archive.kill();
     source.write(20);
     source.snapshot("run/archive-unreachable");
-    LoggedSource.await(() -> delivery().failingSince().isPresent());
+    LoggedVolumeFixture.await(() -> delivery().failingSince().isPresent());
     group.archive.start();
-    while (!has(source.newest())) group.proxy.service.handle(OPERATOR, new Command.Kick("vol0"));
-    group.proxy.die();
+    while (!has(source.newestGid())) group.proxy.service.handle(OPERATOR, new Command.Kick("vol0"));
+    group.proxy.kill();
     source.write(20);
     source.snapshot("run/proxy-unreachable");
-    LoggedSource.await(() -> source.shipping().failingSince().isPresent());
+    LoggedVolumeFixture.await(() -> source.shipping().failingSince().isPresent());
     group.proxy.start();
-    while (!has(source.newest())) group.storage.service.handle(OPERATOR, new Command.Kick("vol0"));
-    source.assertRestored(source.newest());
+    while (!has(source.newestGid()))
+      group.storage.service.handle(OPERATOR, new Command.Kick("vol0"));
+    source.assertRestored(source.newestGid());
   }
 
   private boolean has(long gid) throws Exception {
@@ -206,8 +207,8 @@ class ShippingIT {
     begin(Env.system(), atMost(0, 64 << 10));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
-    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
-    assertThat(has(source.newest())).isFalse();
+    LoggedVolumeFixture.await(() -> source.shipping().unsentBytes() == 0);
+    assertThat(has(source.newestGid())).isFalse();
     assertThat(delivery().bytes()).isGreaterThan(4 * MIB);
     assertThat(delivery().failingSince()).isEmpty();
   }
@@ -217,7 +218,7 @@ class ShippingIT {
     begin(Env.system(), atMost(64 << 10, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
-    LoggedSource.await(() -> source.shipping().proxy().isPresent());
+    LoggedVolumeFixture.await(() -> source.shipping().proxy().isPresent());
     assertThat(source.shipping().unsentBytes()).isGreaterThan(4 * MIB);
     assertThat(source.shipping().failingSince()).isEmpty();
   }
@@ -225,7 +226,7 @@ class ShippingIT {
   /** Simulates running out of memory: the storage must not wait for a thread that has died. */
   @Test
   void aProxyThatFailsUnexpectedlyIsSkippedAndRetriedLater() throws Exception {
-    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
     AtomicBoolean failed = new AtomicBoolean();
     group.proxy.disk.beforeEachOperation(operation -> {
       if (operation.contains("/spool/") && failed.compareAndSet(false, true))
@@ -240,14 +241,15 @@ class ShippingIT {
   /** The volume is served again without a command as soon as there is space. */
   @Test
   void aVolumeThatRanOutOfSpaceIsServedAgainWhenSpaceIsFreed() throws Exception {
-    begin(FasterTime.by(FASTER), ShippingSettings.defaults(List.of("p0")));
+    begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
     group.storage.service.handle(
         OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
     group.storage.disk.beforeEachOperation(operation -> {
       if (operation.contains(LoggedVolume.STATE_FILE)) group.storage.disk.capacity(0);
     });
-    group.storage.start("run/again", 3, group.backup());
-    LoggedSource.await(() -> volume().findProblem(ReportedProblem.Kind.NOT_SERVED).isPresent());
+    group.storage.start("run/again", 3, group.backupWork());
+    LoggedVolumeFixture.await(
+        () -> volume().findProblem(ReportedProblem.Kind.NOT_SERVED).isPresent());
     group.storage.disk.beforeEachOperation(_ -> {});
     group.storage.disk.capacity(Long.MAX_VALUE);
     assertThat(group.storage.await("run/again").state()).isEqualTo(OperationReport.State.DONE);
@@ -258,7 +260,7 @@ class ShippingIT {
   }
 
   private Reply.VolumeInfo volume() throws Exception {
-    Reply reply = group.storage.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.storage.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 }

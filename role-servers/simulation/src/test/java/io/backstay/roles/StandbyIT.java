@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,7 +15,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Peer;
@@ -35,8 +35,8 @@ class StandbyIT {
   private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
   private static final long GIDS_LEFT_OUT = 1L << 32;
 
-  private final TwinGroup group = new TwinGroup(FasterTime.by(20));
-  private final LoggedSource source = new LoggedSource(group, BYTES);
+  private final InMemoryGroup group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+  private final LoggedVolumeFixture source = new LoggedVolumeFixture(group, BYTES);
   private VolumeRecord record;
   private long epoch = 10;
 
@@ -49,7 +49,7 @@ class StandbyIT {
     var own =
         (Reply.DefaultPaths)
             group.otherStorage.service.handle(
-                TwinGroup.WORKER, new Command.FindDefaultPaths("vol0"));
+                InMemoryGroup.WORKER, new Command.FindDefaultPaths("vol0"));
     record =
         source
             .record(1, BYTES, ShippingSettings.defaults(List.of("p0")))
@@ -58,25 +58,25 @@ class StandbyIT {
                     new Standby(
                         "s1",
                         own.data(),
-                        Brief.logPlan(own.log(), 32L * MIB, MIB),
+                        RecordFixtures.writeLogConfig(own.log(), 32L * MIB, MIB),
                         SourceIdentity.UNKNOWN,
                         false)));
-    done(group.otherStorage, TwinGroup.add(record));
+    done(group.otherStorage, InMemoryGroup.addWork(record));
     goBy(record, group.storage);
     source.storages = List.of(group.storage, group.otherStorage);
     source.fill();
-    source.awaitPoint(((WorkResult.BackedUp) done(group.storage, group.backup())).gid());
+    source.awaitPoint(((WorkResult.BackedUp) done(group.storage, group.backupWork())).gid());
     source.write(20);
     source.snapshot("run/before");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
   }
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
-  private WorkResult done(TwinGroup.Server server, Work work) throws Exception {
+  private WorkResult done(InMemoryGroup.Server server, Work work) throws Exception {
     String operation = "run%d/%s".formatted(epoch, server.self.name());
     server.start(operation, epoch++, work);
     OperationReport report = server.await(operation);
@@ -84,23 +84,23 @@ class StandbyIT {
     return report.result().orElseThrow();
   }
 
-  private void goBy(VolumeRecord next, TwinGroup.Server... servers) throws Exception {
+  private void goBy(VolumeRecord next, InMemoryGroup.Server... servers) throws Exception {
     record = next;
     group.record = Optional.of(next);
-    for (TwinGroup.Server server : servers) done(server, TwinGroup.set(next));
+    for (InMemoryGroup.Server server : servers) done(server, InMemoryGroup.setVolumeWork(next));
   }
 
-  private static Reply.VolumeInfo info(TwinGroup.Server server) throws Exception {
-    Reply reply = server.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+  private static Reply.VolumeInfo info(InMemoryGroup.Server server) throws Exception {
+    Reply reply = server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private static RangeHashes hashes(TwinGroup.Server server, boolean begin) throws Exception {
+  private static RangeHashes hashes(InMemoryGroup.Server server, boolean begin) throws Exception {
     var ask = new ComputeRangeHashes("vol0", 0, BYTES / MIB, begin);
-    return (RangeHashes) server.service.handle(TwinGroup.WORKER, ask);
+    return (RangeHashes) server.service.handle(InMemoryGroup.WORKER, ask);
   }
 
-  private void assertTwinsAreEqual() throws Exception {
+  private void assertStoragesAreEqual() throws Exception {
     assertThat(hashes(group.storage, false).hashes())
         .isEqualTo(hashes(group.otherStorage, false).hashes())
         .hasSize(BYTES / MIB);
@@ -138,7 +138,7 @@ class StandbyIT {
     assertThat(standby.problems()).isEmpty();
     assertThat(standby.log().orElseThrow().protectedNow()).isFalse();
     assertThat(standby.log().orElseThrow().discarded()).isEmpty();
-    assertTwinsAreEqual();
+    assertStoragesAreEqual();
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     assertThatThrownBy(() -> group.otherStorage.start("run/backup", epoch, backup))
         .isInstanceOfSatisfying(
@@ -157,21 +157,21 @@ class StandbyIT {
 
   @Test
   void theStandbyBecomesTheTargetAndTheTargetAStandby() throws Exception {
-    long before = source.newest();
+    long before = source.newestGid();
     source.write(20);
     long gid = succeed();
     assertThat(gid).isGreaterThan(before + GIDS_LEFT_OUT);
     source.write(20);
     source.snapshot("run/meanwhile");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     goBy(record.withTarget("s1"), group.otherStorage);
     source.write(20);
     snapshotAtTheOther("after");
-    LoggedSource.await(() -> !info(group.storage).log().orElseThrow().protectedNow());
+    LoggedVolumeFixture.await(() -> !info(group.storage).log().orElseThrow().protectedNow());
     assertThat(info(group.storage).state()).isEqualTo("SYNC_READY");
     assertThat(info(group.otherStorage).state()).isEqualTo("TARGET");
-    assertTwinsAreEqual();
-    assertThat(group.points()).extracting(Point::gid).contains(before, gid, source.newest());
+    assertStoragesAreEqual();
+    assertThat(group.points()).extracting(Point::gid).contains(before, gid, source.newestGid());
     assertAllRestored();
   }
 
@@ -179,7 +179,7 @@ class StandbyIT {
   @Test
   void anOldTargetThatReturnsLateChangesNothing() throws Exception {
     source.write(5);
-    group.storage.die();
+    group.storage.kill();
     source.storages = List.of(group.otherStorage);
     succeed();
     goBy(record.withTarget("s1"), group.otherStorage);
@@ -187,8 +187,8 @@ class StandbyIT {
     snapshotAtTheOther("alone");
     List<Long> old = gidsOfTheOldTarget();
     group.storage.start();
-    LoggedSource.await(() -> info(group.storage).state().equals("SYNC_READY"));
-    LoggedSource.await(
+    LoggedVolumeFixture.await(() -> info(group.storage).state().equals("SYNC_READY"));
+    LoggedVolumeFixture.await(
         () -> info(group.storage).log().filter(log -> !log.protectedNow()).isPresent());
     source.write(20);
     snapshotAtTheOther("after");

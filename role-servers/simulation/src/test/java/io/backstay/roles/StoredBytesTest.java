@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ShippingSettings;
@@ -16,21 +16,21 @@ import org.junit.jupiter.api.Timeout;
 /** An archive reports the disk space of a volume. */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class StoredBytesTest {
-  private final TwinGroup group;
-  private final LoggedSource source;
+  private final InMemoryGroup group;
+  private final LoggedVolumeFixture source;
 
   StoredBytesTest() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
-    source = new LoggedSource(group, 8 * MIB);
+    group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
+    source = new LoggedVolumeFixture(group, 8 * MIB);
   }
 
   @AfterEach
   void stop() throws Exception {
-    group.die();
+    group.killAll();
   }
 
   private long storedBytes() throws Exception {
-    Reply reply = group.archive.service.handle(TwinGroup.WORKER, new Command.ListVolumes());
+    Reply reply = group.archive.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
@@ -52,11 +52,11 @@ class StoredBytesTest {
     assertThat(image).isBetween(2L * MIB, 3L * MIB);
     source.putRandom(4 * MIB, MIB);
     source.snapshot("run/snapshot");
-    source.awaitPoint(source.newest());
+    source.awaitPoint(source.newestGid());
     assertThat(storedBytes()).isBetween(image + MIB, image + 2 * MIB);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     group.archive.service.registerMetrics(registry);
-    LoggedSource.await(() -> registry.find("backstay.volume.stored").gauge() != null);
+    LoggedVolumeFixture.await(() -> registry.find("backstay.volume.stored").gauge() != null);
     Gauge gauge = registry.get("backstay.volume.stored").tag("volume", "vol0").gauge();
     assertThat(gauge.value()).isEqualTo((double) storedBytes());
   }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
-import io.backstay.twin.ShortenedInterval;
+import io.backstay.twin.ShortIntervalEnv;
 import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -18,28 +18,28 @@ class TemporaryRestoresIT {
 
   /** Runs the hourly tasks all the time. */
   private final Env env =
-      new ShortenedInterval(Duration.ofHours(1), Duration.ofMillis(10)) {
+      new ShortIntervalEnv(Duration.ofHours(1), Duration.ofMillis(10)) {
         @Override
         public Instant now() {
           return super.now().plus(skipped);
         }
       };
 
-  @RegisterExtension final TwinGroup group = new TwinGroup(env);
+  @RegisterExtension final InMemoryGroup group = new InMemoryGroup(env);
 
   @Test
   void onlyTemporaryFilesAreDeletedAndOnlyAfterAWeek() throws Exception {
     group.start();
-    group.addVolume(TwinGroup.MIB, 7);
+    group.addVolume(InMemoryGroup.MIB, 7);
     group.backUp("r1/backup", 2);
-    group.restored("r2/restore", 0, "/restore/kept.img");
-    group.restored("r3/restore", 0, "/restore/old.temporary.img");
+    group.restoreAndRead("r2/restore", 0, "/restore/kept.img");
+    group.restoreAndRead("r3/restore", 0, "/restore/old.temporary.img");
     skipped = Duration.ofDays(2);
-    group.restored("r4/restore", 0, "/restore/new.temporary.img");
+    group.restoreAndRead("r4/restore", 0, "/restore/new.temporary.img");
 
     skipped = Duration.ofDays(8);
     Directory restores = group.archive.disk.directory("/restore");
-    while (restores.list().contains("old.temporary.img")) TwinGroup.pause();
+    while (restores.list().contains("old.temporary.img")) InMemoryGroup.pause();
 
     assertThat(restores.list()).containsExactlyInAnyOrder("kept.img", "new.temporary.img");
   }

@@ -1,6 +1,6 @@
 package io.backstay.roles;
 
-import static io.backstay.roles.TwinGroup.MIB;
+import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
@@ -18,7 +18,7 @@ import io.backstay.model.WorkResult.SourceVerified;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
@@ -52,18 +52,18 @@ class ThinVolumeTest {
   private static final List<String> BOTH_SUMS = List.of(SUMS, SUMS + "-copy");
   private static final ShippingSettings SHIPPING = ShippingSettings.defaults(List.of("p0"));
 
-  private final TwinGroup group = new TwinGroup(FasterTime.by(20));
+  private final InMemoryGroup group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
   private final Random random = new Random(8);
   private final Map<Long, Bytes> model = new TreeMap<>();
   private final AtomicLong diskOperations = new AtomicLong();
   private final AtomicLong messages = new AtomicLong();
-  private final LoggedSource logged = new LoggedSource(group, 0);
+  private final LoggedVolumeFixture logged = new LoggedVolumeFixture(group, 0);
   private boolean isLogged;
   private long epoch = 1;
 
   @AfterEach
   void stop() {
-    group.die();
+    group.killAll();
   }
 
   @Test
@@ -79,7 +79,7 @@ class ThinVolumeTest {
     done(group.archive, new Work.Verify(gid, 0));
     done(group.archive, new RestoreDrillRequest(gid));
     assertSameAsSource();
-    done(group.archive, Brief.replicate("a1", 0));
+    done(group.archive, RecordFixtures.replicate("a1", 0));
     assertRestored(group.otherArchive, gid);
     apply(gid);
     assertRestored(group.archive, gid);
@@ -93,7 +93,7 @@ class ThinVolumeTest {
 
     for (long at = 0; at < 16 * GIB; at += GIB) discard(at, GIB);
     put(7 * GIB + PIECE);
-    Work resize = TwinGroup.resize(logged.record(2, 2 * BYTES, SHIPPING));
+    Work resize = InMemoryGroup.resizeWork(logged.record(2, 2 * BYTES, SHIPPING));
     done(group.archive, resize);
     done(group.storage, resize);
     put(BYTES + 300 * GIB);
@@ -112,14 +112,15 @@ class ThinVolumeTest {
   @Test
   void dataOnOnlyOneSideCountsAsADifference() throws Exception {
     addLogged();
-    try (BlockDevice device = group.storage.disk.devices().openWritable(group.ownPlace().data())) {
+    try (BlockDevice device =
+        group.storage.disk.devices().openWritable(group.defaultPaths().data())) {
       device.zero(500 * GIB, PIECE);
       device.write(800 * GIB, buffer(piece()));
     }
 
     OperationReport report = run(group.archive, new VerifySourceRequest(0));
 
-    assertThat(TwinGroup.refusal(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertThat(report.error().orElseThrow().found())
         .startsWith("8192 bytes differ")
         .endsWith(500 * GIB + ", " + 800 * GIB);
@@ -132,7 +133,7 @@ class ThinVolumeTest {
 
     Reply reply =
         group.storage.service.handle(
-            TwinGroup.WORKER, new ComputeRangeHashes("vol0", 17 * GIB, 1, true));
+            InMemoryGroup.WORKER, new ComputeRangeHashes("vol0", 17 * GIB, 1, true));
 
     assertThat(((RangeHashes) reply).zeroesUpTo()).isEqualTo(500 * GIB);
   }
@@ -140,14 +141,16 @@ class ThinVolumeTest {
   @Test
   void aZeroedMapIsDamageAndIsHealed() throws Exception {
     long gid = addPlain();
-    done(group.archive, Brief.replicate("a1", 0));
+    done(group.archive, RecordFixtures.replicate("a1", 0));
     zeroFirstMap(SUMS);
     assertRestored(group.archive, gid);
     zeroFirstMap(SUMS + "-copy");
 
-    assertThat(TwinGroup.refusal(run(group.archive, TwinGroup.restore(gid, "/restore/damaged"))))
+    assertThat(
+            InMemoryGroup.errorCode(
+                run(group.archive, InMemoryGroup.restoreWork(gid, "/restore/damaged"))))
         .isEqualTo(ErrorCode.CORRUPT);
-    assertThat(TwinGroup.refusal(run(group.archive, new Work.Verify(gid, 0))))
+    assertThat(InMemoryGroup.errorCode(run(group.archive, new Work.Verify(gid, 0))))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);
 
     done(group.archive, new HealRequest("a1"));
@@ -157,7 +160,7 @@ class ThinVolumeTest {
   @Test
   void lostChecksumsAreHealedWithoutFetchingTheHoles() throws Exception {
     long gid = addPlain();
-    done(group.archive, Brief.replicate("a1", 0));
+    done(group.archive, RecordFixtures.replicate("a1", 0));
     for (String path : BOTH_SUMS)
       group.archive.disk.directory(VOLUME).delete(path.substring(VOLUME.length()));
 
@@ -183,10 +186,10 @@ class ThinVolumeTest {
 
   private long addPlain() throws Exception {
     start();
-    group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES).close();
-    VolumeRecord record = TwinGroup.record(BYTES).withReplica("a1");
-    for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
-      done(server, TwinGroup.add(record));
+    group.storage.disk.devices().create(InMemoryGroup.SOURCE, BYTES).close();
+    VolumeRecord record = InMemoryGroup.record(BYTES).withReplica("a1");
+    for (InMemoryGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
+      done(server, InMemoryGroup.addWork(record));
     return fillAndBackUp();
   }
 
@@ -194,7 +197,7 @@ class ThinVolumeTest {
     isLogged = true;
     start();
     group.proxy.start();
-    Work add = TwinGroup.add(logged.record(1, BYTES, SHIPPING));
+    Work add = InMemoryGroup.addWork(logged.record(1, BYTES, SHIPPING));
     done(group.archive, add);
     done(group.storage, add);
     logged.awaitPoint(fillAndBackUp());
@@ -204,15 +207,15 @@ class ThinVolumeTest {
     group.start();
     group.otherArchive.disk.directory("/restore").list();
     group.otherArchive.start();
-    for (TwinGroup.Server server : List.of(group.storage, group.archive, group.otherArchive)) {
+    for (InMemoryGroup.Server server : List.of(group.storage, group.archive, group.otherArchive)) {
       // Idle servers also use their disks, so only operations on images, volumes and targets count.
       server.disk.beforeEachOperation(operation -> {
         if (operation.matches("(read|write|zero|next-data) .*(image-|drill|/restore|/dev/|data).*"))
           diskOperations.incrementAndGet();
       });
       server.saying =
-          said -> {
-            if (said instanceof Message.ImageHashes) messages.incrementAndGet();
+          message -> {
+            if (message instanceof Message.ImageHashes) messages.incrementAndGet();
           };
     }
   }
@@ -220,7 +223,7 @@ class ThinVolumeTest {
   private long fillAndBackUp() throws Exception {
     for (long offset : List.of(0L, 3L * MIB, 16 * GIB - PIECE, 16 * GIB, 500 * GIB, BYTES - PIECE))
       put(offset);
-    return ((WorkResult.BackedUp) done(group.storage, group.backup())).gid();
+    return ((WorkResult.BackedUp) done(group.storage, group.backupWork())).gid();
   }
 
   /** Turns data into a hole, fills holes, and changes data. */
@@ -247,7 +250,7 @@ class ThinVolumeTest {
           callback -> logged.export().write(offset, List.of(buffer(bytes)), PIECE, true, callback));
       return;
     }
-    try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
+    try (BlockDevice device = group.storage.disk.devices().openWritable(InMemoryGroup.SOURCE)) {
       device.write(offset, buffer(bytes));
     }
   }
@@ -258,7 +261,7 @@ class ThinVolumeTest {
       await(callback -> logged.export().trim(offset, length, true, callback));
       return;
     }
-    try (BlockDevice device = group.storage.disk.devices().openWritable(TwinGroup.SOURCE)) {
+    try (BlockDevice device = group.storage.disk.devices().openWritable(InMemoryGroup.SOURCE)) {
       device.zero(offset, length);
     }
   }
@@ -281,7 +284,7 @@ class ThinVolumeTest {
   }
 
   private void apply(long gid) throws Exception {
-    SignedContent grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
+    SignedContent grant = InMemoryGroup.grant("apply", Long.toString(gid), "apply");
     done(group.archive, new Work.Apply(gid, Optional.of(grant)));
   }
 
@@ -291,7 +294,7 @@ class ThinVolumeTest {
     assertThat(verified.bytesCompared()).isEqualTo(group.points().getLast().sizeBytes());
   }
 
-  private void assertRestored(TwinGroup.Server archive, long gid) throws Exception {
+  private void assertRestored(InMemoryGroup.Server archive, long gid) throws Exception {
     String path = "/restore/" + epoch;
     Work.OverwriteMode empty = Work.OverwriteMode.ONLY_EMPTY;
     done(
@@ -304,7 +307,8 @@ class ThinVolumeTest {
     return (long) content(group.archive, path).size() * PIECE;
   }
 
-  private static Map<Long, Bytes> content(TwinGroup.Server server, String path) throws Exception {
+  private static Map<Long, Bytes> content(InMemoryGroup.Server server, String path)
+      throws Exception {
     Map<Long, Bytes> found = new TreeMap<>();
     try (BlockDevice device = server.disk.devices().openReadOnly(path)) {
       ByteBuffer buffer = BufferPool.allocateAligned(PIECE);
@@ -319,18 +323,18 @@ class ThinVolumeTest {
     return found;
   }
 
-  private WorkResult done(TwinGroup.Server server, Work work) throws Exception {
+  private WorkResult done(InMemoryGroup.Server server, Work work) throws Exception {
     OperationReport report = run(server, work);
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
     return report.result().orElseThrow();
   }
 
-  private OperationReport run(TwinGroup.Server server, Work work) throws Exception {
+  private OperationReport run(InMemoryGroup.Server server, Work work) throws Exception {
     diskOperations.set(0);
     messages.set(0);
     String operation = "run%d/%s".formatted(++epoch, server.self.name());
     server.start(operation, epoch, work);
-    LoggedSource.await(() -> {
+    LoggedVolumeFixture.await(() -> {
       boolean isOver = !server.watch(operation).isRunning();
       assertThat(diskOperations)
           .as("disk operations of %s", work)

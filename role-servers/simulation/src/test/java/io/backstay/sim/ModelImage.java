@@ -57,14 +57,14 @@ final class ModelImage {
   }
 
   /** The same image with one range replaced. */
-  ModelImage with(int i, byte[] range) {
+  ModelImage withRange(int i, byte[] range) {
     byte[][] next = ranges.clone();
     next[i] = range;
     return new ModelImage(sizeBytes, next);
   }
 
   /** New content for a range: different blocks, or zeroes. */
-  byte[] changed(int i, RandomGenerator random) {
+  byte[] mutateRange(int i, RandomGenerator random) {
     byte[] range = ranges[i].clone();
     int at = random.nextInt((range.length + BLOCK_BYTES - 1) / BLOCK_BYTES) * BLOCK_BYTES;
     if (random.nextInt(4) == 0) Arrays.fill(range, (byte) 0);
@@ -89,7 +89,7 @@ final class ModelImage {
   /**
    * Position of the first range below {@code upTo} that differs from the file at the path, or -1.
    */
-  long firstDifference(SimulatedNode node, String path, long upTo) throws IOException {
+  long firstDifference(SimulatedHost node, String path, long upTo) throws IOException {
     for (int i = 0; i < ranges.length && (long) i * RANGE_BYTES < upTo; i++) {
       long from = (long) i * RANGE_BYTES;
       byte[] found = node.read(path, from, (int) Math.min(RANGE_BYTES, upTo - from));

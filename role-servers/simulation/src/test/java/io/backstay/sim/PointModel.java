@@ -12,10 +12,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 record PointModel(
     long gid, long serial, JsonNode point, String operation, ModelImage image, long seenNanos) {
   String rawPath(String volume) {
-    return "%s/volumes/%s/image-%06d.raw".formatted(SimulatedNode.STATE, volume, serial);
+    return "%s/volumes/%s/image-%06d.raw".formatted(SimulatedHost.STATE, volume, serial);
   }
 
   String sumsPath(String volume) {
-    return "%s/volumes/%s/image-%06d.sums".formatted(SimulatedNode.STATE, volume, serial);
+    return "%s/volumes/%s/image-%06d.sums".formatted(SimulatedHost.STATE, volume, serial);
   }
 }

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
  * produces a different sequence whenever the code changes.
  */
 class RegressionTest {
-  private static void tell(long seed, Simulation.Story story) {
-    Simulation.Result result = Simulation.tell(seed, story);
+  private static void runScenario(long seed, Simulation.WorldScenario worldScenario) {
+    Simulation.Result result = Simulation.runScenario(seed, worldScenario);
     assertThat(result.failure())
         .as(() -> "seed %d:%n%s".formatted(seed, String.join("\n", result.lastLines())))
         .isEmpty();
@@ -31,7 +31,7 @@ class RegressionTest {
       throws IOException, InterruptedException {
     long until = world.scheduler().nanos() + Duration.ofHours(2).toNanos();
     while (!condition.holds()) {
-      if (world.scheduler().nanos() > until) throw new Violation("9", "waited in vain");
+      if (world.scheduler().nanos() > until) throw new InvariantViolation("9", "waited in vain");
       world.scheduler().sleep(Duration.ofMillis(100).toNanos());
     }
   }
@@ -43,10 +43,12 @@ class RegressionTest {
   private static VolumeModel addVolume(Simulation world, int ranges)
       throws IOException, InterruptedException {
     RandomGenerator random = world.scheduler().splitRandom();
-    SimulatedNode node = world.group().storage().node();
+    SimulatedHost node = world.group().storage().host();
     ModelImage image = ModelImage.random((long) ranges * ModelImage.RANGE_BYTES, random);
-    VolumeModel volume = world.expectations().add(SourceVolume.make("v0", node, false, image));
-    assertThat(world.users().add(volume).outcome()).get().isInstanceOf(SimulationResult.Done.class);
+    VolumeModel volume = world.replyChecker().add(SourceVolume.create("v0", node, false, image));
+    assertThat(world.users().add(volume).outcome())
+        .get()
+        .isInstanceOf(SimulatedRunOutcome.Done.class);
     return volume;
   }
 
@@ -54,13 +56,13 @@ class RegressionTest {
   @Test
   void anAddedVolumeSurvivesAPowerLoss() {
     for (long seed = 0; seed < 8; seed++) {
-      tell(
+      runScenario(
           seed,
           world -> {
             addVolume(world, 1);
-            for (SimulatedNode node : world.group().nodes()) node.losePower(world.group().random());
+            for (SimulatedHost node : world.group().hosts()) node.losePower(world.group().random());
             for (SimulatedServer server : List.of(world.group().storage(), world.group().archive()))
-              assertThat(world.inspection().metadata(server, "v0")).isPresent();
+              assertThat(world.stateChecker().metadata(server, "v0")).isPresent();
           });
     }
   }
@@ -73,16 +75,16 @@ class RegressionTest {
   void stateReadAtStartupIsMadeDurableBeforeItIsReported() {
     for (int sync = 0; sync < 8; sync++) {
       int skipped = sync;
-      tell(
+      runScenario(
           sync,
           world -> {
             VolumeModel volume = addVolume(world, 1);
             SimulatedServer archive = world.group().archive();
-            world.before("a0", "sync /state/volumes/v0", skipped, archive::die);
+            world.runBefore("a0", "sync /state/volumes/v0", skipped, archive::kill);
             StoredRun backup = world.users().backUp(volume);
-            assertThat(backup.outcome()).get().isInstanceOf(SimulationResult.Done.class);
-            archive.node().losePower(world.group().random());
-            world.inspection().bytes(archive.node());
+            assertThat(backup.outcome()).get().isInstanceOf(SimulatedRunOutcome.Done.class);
+            archive.host().losePower(world.group().random());
+            world.stateChecker().checkAllBytes(archive.host());
           });
     }
   }
@@ -93,22 +95,22 @@ class RegressionTest {
    */
   @Test
   void aHalfWrittenTargetRecordDoesNotPreventStartup() {
-    tell(
+    runScenario(
         1,
         world -> {
           SimulatedServer receiver = world.group().receiver();
           receiver
-              .node()
-              .poll(mount -> {
+              .host()
+              .inspect(mount -> {
                 try (AppendFile torn =
                     mount.directory("/state/targets").openForAppend("0123456789ab.tmp")) {
                   torn.append(ByteBuffer.wrap(new byte[7]));
                   return torn;
                 }
               });
-          receiver.die();
+          receiver.kill();
           awaitAllServing(world);
-          assertThat(receiver.node().list("targets")).isEmpty();
+          assertThat(receiver.host().list("targets")).isEmpty();
         });
   }
 
@@ -118,41 +120,41 @@ class RegressionTest {
    */
   @Test
   void anOperationFinishesEvenIfItsEndCannotBeRecordedImmediately() {
-    tell(
+    runScenario(
         1,
         world -> {
           VolumeModel volume = addVolume(world, 4);
-          SimulatedNode node = world.group().storage().node();
+          SimulatedHost node = world.group().storage().host();
           StoredRun backup = world.users().beginBackup(volume, 100_000);
           world.scheduler().sleep(Duration.ofSeconds(3).toNanos());
           node.disk().failWrites("/state/volumes/v0/metadata.tmp", 0, 1 << 20);
           world.engine().cancel(backup);
           world.scheduler().sleep(Duration.ofMinutes(1).toNanos());
           assertThat(backup.isOpen()).isTrue();
-          node.disk().healFaults();
+          node.disk().clearFaults();
           await(world, () -> !backup.isOpen());
-          assertThat(backup.outcome()).get().isInstanceOf(SimulationResult.Cancelled.class);
-          world.inspection().steady();
+          assertThat(backup.outcome()).get().isInstanceOf(SimulatedRunOutcome.Cancelled.class);
+          world.stateChecker().checkSteadyState();
         });
   }
 
   /** Rule L10. Past bug: two clones of a source without evidence were combined as one moment. */
   @Test
   void anInterruptedBackupDoesNotResumeFromADifferentFrozenMoment() {
-    tell(
+    runScenario(
         3,
         world -> {
-          SimulatedNode node = world.group().storage().node();
-          node.disk().canFreeze(true);
-          node.disk().canStamp(false);
+          SimulatedHost node = world.group().storage().host();
+          node.disk().setFreezeSupported(true);
+          node.disk().setStampsSupported(false);
           VolumeModel volume = addVolume(world, 8);
           StoredRun backup = world.users().beginBackup(volume, 1 << 20);
           world.scheduler().sleep(Duration.ofSeconds(3).toNanos());
           for (int i = 0; i < 20; i++)
             volume.source().change(world.group().random(), world.scheduler().nanos());
           world.group().wire().cut("s0", "a0", world.group().random());
-          assertThat(backup.await()).isInstanceOf(SimulationResult.Done.class);
-          world.inspection().archive();
+          assertThat(backup.await()).isInstanceOf(SimulatedRunOutcome.Done.class);
+          world.stateChecker().checkArchive();
         });
   }
 
@@ -162,19 +164,19 @@ class RegressionTest {
    */
   @Test
   void aCorruptSidecarHeaderIsDamageAndIsNotRetried() {
-    tell(
+    runScenario(
         3,
         world -> {
           VolumeModel volume = addVolume(world, 2);
           world.users().backUp(volume);
-          world.inspection().archive();
+          world.stateChecker().checkArchive();
           String sums = volume.points().get(0L).sumsPath("v0");
           for (String file : List.of(sums, sums + "-copy"))
-            world.group().archive().node().disk().rot(file, 9, 1);
-          volume.rots(0, 0, true);
+            world.group().archive().host().disk().flipBit(file, 9, 1);
+          volume.recordCorruption(0, 0, true);
           StoredRun verify = world.users().beginVerify(volume, 0);
           await(world, () -> !verify.isOpen());
-          assertThat(verify.outcome()).get().isInstanceOf(SimulationResult.Refused.class);
+          assertThat(verify.outcome()).get().isInstanceOf(SimulatedRunOutcome.Refused.class);
         });
   }
 
@@ -184,19 +186,19 @@ class RegressionTest {
    */
   @Test
   void aStartThatArrivesAfterItsCancellationDoesNothing() {
-    tell(
+    runScenario(
         3,
         world -> {
           VolumeModel volume = addVolume(world, 2);
           world.users().backUp(volume);
-          world.before(
+          world.runBefore(
               "w1", "send Request s0", 0, () -> world.engine().pauseWorker(Duration.ofMinutes(2)));
           StoredRun backup = world.users().beginBackup(volume, 1 << 20);
           world.scheduler().sleep(Duration.ofSeconds(1).toNanos());
           world.engine().cancel(backup);
-          assertThat(backup.await()).isInstanceOf(SimulationResult.Cancelled.class);
+          assertThat(backup.await()).isInstanceOf(SimulatedRunOutcome.Cancelled.class);
           world.scheduler().sleep(Duration.ofMinutes(10).toNanos());
-          world.inspection().archive();
+          world.stateChecker().checkArchive();
           assertThat(volume.points()).hasSize(1);
         });
   }
@@ -208,15 +210,15 @@ class RegressionTest {
   @Test
   void aFailedFlushIsNeverFollowedByASuccessfulOne() {
     for (int seed = 0; seed < 20; seed++) {
-      tell(
+      runScenario(
           seed,
           world -> {
             VolumeModel volume = addVolume(world, 8);
-            SimulatedNode node = world.group().archive().node();
+            SimulatedHost node = world.group().archive().host();
             String image = "/state/volumes/v0/image-000000.raw";
             AtomicBoolean failed = new AtomicBoolean();
             // The first flush is for the empty image.
-            world.before(
+            world.runBefore(
                 "a0",
                 "flush " + image,
                 1,
@@ -228,8 +230,8 @@ class RegressionTest {
             await(world, failed::get);
             world.scheduler().sleep(world.group().random().nextLong(1_000_000_000L) + 1);
             node.losePower(world.group().random());
-            world.inspection().bytes(node);
-            assertThat(backup.await()).isInstanceOf(SimulationResult.Done.class);
+            world.stateChecker().checkAllBytes(node);
+            assertThat(backup.await()).isInstanceOf(SimulatedRunOutcome.Done.class);
           });
     }
   }

@@ -78,7 +78,7 @@ public final class SeededScheduler {
 
   private final ArrayDeque<Runnable> fromOutside = new ArrayDeque<>();
   private final PriorityQueue<Event> events = new PriorityQueue<>();
-  private final List<Throwable> escaped = new ArrayList<>();
+  private final List<Throwable> uncaughtErrors = new ArrayList<>();
   private SimulatedThread current;
   private long nanos;
   private long forked;
@@ -119,8 +119,8 @@ public final class SeededScheduler {
   }
 
   /** Exceptions that terminated threads. */
-  public List<Throwable> escaped() {
-    return List.copyOf(escaped);
+  public List<Throwable> uncaughtErrors() {
+    return List.copyOf(uncaughtErrors);
   }
 
   public Thread fork(SimulatedProcess process, String name, Runnable body) {
@@ -141,19 +141,19 @@ public final class SeededScheduler {
     } catch (Throwable e) {
       // All exceptions are recorded. Even an Error terminates only its own thread, and may be the
       // bug that the simulation is looking for.
-      escaped.add(e);
-      trace.line(nanos, current.toString(), "escaped: " + e);
+      uncaughtErrors.add(e);
+      trace.addLine(nanos, current.toString(), "escaped: " + e);
     }
   }
 
   /** Runs the action at this moment, or as soon as possible after it. */
-  public void at(long atNanos, Runnable action) {
+  public void scheduleAt(long atNanos, Runnable action) {
     event(atNanos, Optional.empty(), action);
   }
 
   /**
-   * Like {@link #at}, for a thread that may cancel it. It does not run if the thread's process is
-   * dead.
+   * Like {@link #scheduleAt}, for a thread that may cancel it. It does not run if the thread's
+   * process is dead.
    */
   Event event(long atNanos, SimulatedThread thread, Runnable action) {
     return event(atNanos, Optional.of(thread.process()), action);
@@ -167,7 +167,7 @@ public final class SeededScheduler {
 
   /** Puts the running thread to sleep. */
   public void sleep(long sleepNanos) throws InterruptedException {
-    new SimulatedGate(this).await(java.time.Duration.ofNanos(sleepNanos));
+    new SimulatedWakeSignal(this).await(java.time.Duration.ofNanos(sleepNanos));
   }
 
   /** Never returns. For a thread whose process is dead. */
@@ -180,8 +180,8 @@ public final class SeededScheduler {
    * it must end in {@link #parkForever}.
    */
   public void kill(SimulatedProcess process) {
-    process.die();
-    trace.line(nanos, process.name(), "killed");
+    process.markDead();
+    trace.addLine(nanos, process.name(), "killed");
     runnable.removeIf(thread -> thread.process() == process);
     List<SimulatedThread> theirs =
         threads.values().stream()
@@ -209,7 +209,7 @@ public final class SeededScheduler {
   /** Suspends all threads of the process for this long. */
   public void pause(SimulatedProcess process, long pauseNanos) {
     process.pauseUntil(nanos + pauseNanos);
-    at(nanos + pauseNanos, () -> {});
+    scheduleAt(nanos + pauseNanos, () -> {});
   }
 
   /** Ends the pause of the process, if it is paused. */
@@ -253,7 +253,7 @@ public final class SeededScheduler {
 
   private void run(SimulatedThread thread) {
     steps++;
-    trace.number(nanos ^ thread.number() << 44);
+    trace.addNumber(nanos ^ thread.number() << 44);
     current = thread;
     Runnable continuation = thread.continuation();
     waiting.remove(thread);
@@ -277,7 +277,7 @@ public final class SeededScheduler {
    */
   private void settle() {
     long deadline = 0;
-    while (someAreOnTheirWay()) {
+    while (hasPendingWakeups()) {
       List<SimulatedThread> woken = fromOutside();
       woken.forEach(this::run);
       deadline =
@@ -288,7 +288,7 @@ public final class SeededScheduler {
   }
 
   /** Whether there are notified threads that are not in our list yet. */
-  private boolean someAreOnTheirWay() {
+  private boolean hasPendingWakeups() {
     for (SimulatedThread thread : waiting) {
       Thread.State state = thread.thread().getState();
       if (state == Thread.State.BLOCKED || state == Thread.State.RUNNABLE) return true;

@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
 import io.backstay.sim.flow.FlowWorld;
-import io.backstay.sim.flow.Length;
+import io.backstay.sim.flow.SimulationLength;
 import io.backstay.sim.log.LogWorld;
 import java.util.Map;
 import java.util.Optional;
@@ -62,29 +62,30 @@ public final class Simulate {
         switch (kind) {
           case "" -> Simulation::run;
           case " --log" -> LogWorld::run;
-          case " --flow" -> (seed, listener) -> FlowWorld.run(seed, Length.LONG, listener);
-          default -> (seed, listener) -> FlowWorld.run(seed, Length.SHORT, listener);
+          case " --flow" ->
+              (seed, listener) -> FlowWorld.run(seed, SimulationLength.LONG, listener);
+          default -> (seed, listener) -> FlowWorld.run(seed, SimulationLength.SHORT, listener);
         };
     Map<String, Long> counts = new TreeMap<>();
     long failed = 0;
     for (long seed = first; seed < first + many; seed++) {
       WorldResult result =
           world.run(seed, verbose ? Optional.of(System.out::println) : Optional.empty());
-      result.counts().forEach((what, times) -> counts.merge(what, times, Long::sum));
+      result.counts().forEach((event, times) -> counts.merge(event, times, Long::sum));
       if (result.failure().isPresent()) {
         failed++;
-        say(seed, kind, result.failure().get(), verbose);
+        print(seed, kind, result.failure().get(), verbose);
       } else if (verbose) {
         System.out.printf("seed %d: trace %016x%n", seed, result.hash());
       }
     }
     System.out.printf("%d seeds, %d failed%n", many, failed);
-    counts.forEach((what, times) -> System.out.printf("%12d %s%n", times, what));
+    counts.forEach((event, times) -> System.out.printf("%12d %s%n", times, event));
     System.exit(failed > 0 ? 1 : 0);
   }
 
-  private static void say(long seed, String kind, Throwable failure, boolean verbose) {
-    String text = failure instanceof Violation ? failure.getMessage() : failure.toString();
+  private static void print(long seed, String kind, Throwable failure, boolean verbose) {
+    String text = failure instanceof InvariantViolation ? failure.getMessage() : failure.toString();
     System.out.printf(
         "seed %d failed: %s%n  replay: ./backstay simulate%s --seeds 1 --seed %d --verbose%n",
         seed, text.substring(0, Math.min(TEXT_MAX, text.length())), kind, seed);

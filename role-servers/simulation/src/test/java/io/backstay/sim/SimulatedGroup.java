@@ -12,8 +12,8 @@ import io.backstay.proxy.ProxyService;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
+import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.GroupDialer;
-import io.backstay.server.GroupKeys;
 import io.backstay.server.GroupVerifier;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.PathClaimRegistry;
@@ -26,7 +26,7 @@ import io.backstay.storage.StorageService;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryWire;
+import io.backstay.twin.MemoryNetworkFabric;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -50,15 +50,15 @@ import java.util.random.RandomGenerator;
  */
 public final class SimulatedGroup {
   /** A server with its own host. */
-  public record Seat(String node, Role role, String name) {}
+  public record ServerSpec(String node, Role role, String name) {}
 
   /** A second storage, s1, receives restores. */
-  static final List<Seat> WITHOUT_LOGS =
+  static final List<ServerSpec> WITHOUT_LOGS =
       List.of(
-          new Seat("nc", Role.CATALOG, "c0"),
-          new Seat("n0", Role.STORAGE, "s0"),
-          new Seat("n1", Role.ARCHIVE, "a0"),
-          new Seat("n2", Role.STORAGE, "s1"));
+          new ServerSpec("nc", Role.CATALOG, "c0"),
+          new ServerSpec("n0", Role.STORAGE, "s0"),
+          new ServerSpec("n1", Role.ARCHIVE, "a0"),
+          new ServerSpec("n2", Role.STORAGE, "s1"));
 
   private static final int RANGE_BYTES = 1 << 20;
   private static final int BUFFERS = 8;
@@ -86,17 +86,17 @@ public final class SimulatedGroup {
 
   private final SeededScheduler scheduler;
   private final RandomGenerator random;
-  private final GroupKeys keys;
-  private final SimulatedProcess world = new SimulatedProcess("world");
-  private final Env worldTime;
-  private final MemoryWire wire;
-  private final Witness witness;
+  private final FixedGroupKeys keys;
+  private final SimulatedProcess worldProcess = new SimulatedProcess("world");
+  private final Env worldEnv;
+  private final MemoryNetworkFabric wire;
+  private final RpcObserver observer;
   private final BiConsumer<String, String> beforeDisk;
-  private RemoteServerClient operators;
-  private Consumer<String> onBegin = server -> {};
+  private RemoteServerClient operatorClient;
+  private Consumer<String> onServerStart = server -> {};
   private final ServerConfig.TransferLimits transfers;
   private final MemoryDisk clients = new MemoryDisk();
-  private final List<SimulatedNode> nodes = new ArrayList<>();
+  private final List<SimulatedHost> hosts = new ArrayList<>();
   private final List<SimulatedServer> servers = new ArrayList<>();
   private final Map<String, MemoryEndpoint> endpoints = new HashMap<>();
 
@@ -108,18 +108,18 @@ public final class SimulatedGroup {
    */
   public SimulatedGroup(
       SeededScheduler scheduler,
-      GroupKeys keys,
-      Witness witness,
+      FixedGroupKeys keys,
+      RpcObserver observer,
       BiConsumer<String, String> beforeDisk,
-      List<Seat> seats) {
+      List<ServerSpec> seats) {
     this.scheduler = scheduler;
     this.beforeDisk = beforeDisk;
     this.random = scheduler.splitRandom();
     this.keys = keys;
-    this.witness = witness;
-    this.worldTime = new SimulatedTime(scheduler, world, () -> 0);
-    this.wire = new MemoryWire(worldTime);
-    this.logged = seats.stream().anyMatch(seat -> seat.role() == Role.PROXY);
+    this.observer = observer;
+    this.worldEnv = new SimulatedEnv(scheduler, worldProcess, () -> 0);
+    this.wire = new MemoryNetworkFabric(worldEnv);
+    this.logged = seats.stream().anyMatch(serverSpec -> serverSpec.role() == Role.PROXY);
     this.transfers =
         new ServerConfig.TransferLimits(
             logged ? BUFFERS_LOGGED : BUFFERS,
@@ -136,90 +136,104 @@ public final class SimulatedGroup {
     if (seed < SimulatedPool.FIRST_SEED) return;
     for (SimulatedServer server : servers)
       if (server.self().role() == Role.ARCHIVE)
-        server.node().add(new SimulatedPool(server, random, beforeDisk));
+        server.host().add(new SimulatedPool(server, random, beforeDisk));
   }
 
-  private void place(Seat seat) {
-    SimulatedNode node = newNode(seat.node());
-    Peer self = new Peer(GroupKeys.GROUP, seat.name(), seat.role());
-    servers.add(new SimulatedServer(this, node, self, life -> service(seat, life)));
+  private void place(ServerSpec serverSpec) {
+    SimulatedHost host = newHost(serverSpec.node());
+    Peer self = new Peer(FixedGroupKeys.GROUP, serverSpec.name(), serverSpec.role());
+    servers.add(
+        new SimulatedServer(this, host, self, incarnation -> service(serverSpec, incarnation)));
   }
 
-  private SimulatedNode newNode(String name) {
-    SimulatedNode node =
-        new SimulatedNode(
-            name, random.nextBoolean() ? 4096 : 512, what -> beforeDisk.accept(name, what));
-    nodes.add(node);
-    return node;
+  private SimulatedHost newHost(String name) {
+    SimulatedHost host =
+        new SimulatedHost(
+            name,
+            random.nextBoolean() ? 4096 : 512,
+            operation -> beforeDisk.accept(name, operation));
+    hosts.add(host);
+    return host;
   }
 
-  private RoleService service(Seat seat, SimulatedServer.Life life) throws IOException {
-    return switch (seat.role()) {
-      case CATALOG -> catalogService(life);
+  private RoleService service(ServerSpec serverSpec, SimulatedServer.Incarnation incarnation)
+      throws IOException {
+    return switch (serverSpec.role()) {
+      case CATALOG -> catalogService(incarnation);
       case STORAGE -> {
         MemoryEndpoint endpoint = new MemoryEndpoint();
-        endpoints.put(seat.name(), endpoint);
+        endpoints.put(serverSpec.name(), endpoint);
         yield new StorageService(
-            context(seat.name(), life), life.mount().sharedMemories(), endpoint, LOGS);
+            context(serverSpec.name(), incarnation),
+            incarnation.mount().sharedMemoryStore(),
+            endpoint,
+            LOGS);
       }
-      case PROXY -> new ProxyService(context(seat.name(), life), INTERVAL_BYTES_MAX);
+      case PROXY -> new ProxyService(context(serverSpec.name(), incarnation), INTERVAL_BYTES_MAX);
       case ARCHIVE -> {
         MemoryEndpoint endpoint = new MemoryEndpoint();
-        endpoints.put(seat.name(), endpoint);
+        endpoints.put(serverSpec.name(), endpoint);
         PooledArchive.Factory archive =
             context ->
                 logged
-                    ? new ArchiveService(context, life.mount().sharedMemories(), endpoint)
+                    ? new ArchiveService(context, incarnation.mount().sharedMemoryStore(), endpoint)
                     : new ArchiveService(context);
-        ServerContext context = context(seat.name(), life);
-        Optional<SimulatedPool> pool = server(seat.name()).node().pool();
+        ServerContext context = context(serverSpec.name(), incarnation);
+        Optional<SimulatedPool> pool = server(serverSpec.name()).host().pool();
         yield pool.isPresent() ? pool.get().start(context, archive) : archive.create(context);
       }
-      default -> throw new IllegalArgumentException("no server is a " + seat.role());
+      default -> throw new IllegalArgumentException("no server is a " + serverSpec.role());
     };
   }
 
-  private static Directory state(SimulatedServer.Life life) throws IOException {
-    return ReserveBackedDirectory.wrap(life.mount().directory(SimulatedNode.STATE), RESERVED_BYTES);
+  private static Directory state(SimulatedServer.Incarnation incarnation) throws IOException {
+    return ReserveBackedDirectory.wrap(
+        incarnation.mount().directory(SimulatedHost.STATE), RESERVED_BYTES);
   }
 
-  private RoleService catalogService(SimulatedServer.Life life) throws IOException {
+  private RoleService catalogService(SimulatedServer.Incarnation incarnation) throws IOException {
     return new CatalogService(
-        GroupKeys.GROUP, state(life), keys.catalog()::sign, life.env(), new SimpleMeterRegistry());
+        FixedGroupKeys.GROUP,
+        state(incarnation),
+        keys.catalogSigner()::sign,
+        incarnation.env(),
+        new SimpleMeterRegistry());
   }
 
-  private ServerContext context(String name, SimulatedServer.Life life) throws IOException {
+  private ServerContext context(String name, SimulatedServer.Incarnation incarnation)
+      throws IOException {
     SimulatedServer server = server(name);
     return new ServerContext(
         config(server),
         "simulation",
-        state(life),
-        life.mount().devices(),
-        life.env(),
+        state(incarnation),
+        incarnation.mount().devices(),
+        incarnation.env(),
         new GroupDialer(
-            life.network(), new HelloHandshake(GroupKeys.GROUP, name, "simulation", life.env())),
-        remote(server.self(), life),
-        keys.records(),
-        new GroupVerifier(keys.authority(), name, server.node().name(), life.env()),
+            incarnation.network(),
+            new HelloHandshake(FixedGroupKeys.GROUP, name, "simulation", incarnation.env())),
+        remoteClient(server.self(), incarnation),
+        keys.recordVerifier(),
+        new GroupVerifier(keys.signatureVerifier(), name, server.host().name(), incarnation.env()),
         new PathClaimRegistry(
-            life.mount().directory("/machine"),
-            life.mount().devices(),
+            incarnation.mount().directory("/machine"),
+            incarnation.mount().devices(),
             config(server),
-            life.mount().directory(SimulatedNode.STATE),
+            incarnation.mount().directory(SimulatedHost.STATE),
             List.of()),
         new BufferPool(transfers.buffers(), RANGE_BYTES));
   }
 
   private ServerConfig config(SimulatedServer server) {
     return new ServerConfig(
-        GroupKeys.GROUP,
+        FixedGroupKeys.GROUP,
         server.name(),
         server.self().role(),
-        server.node().name(),
+        server.host().name(),
         server.address(),
         Optional.empty(),
         catalog().address(),
-        SimulatedNode.STATE,
+        SimulatedHost.STATE,
         "",
         "",
         "",
@@ -229,11 +243,11 @@ public final class SimulatedGroup {
         transfers,
         Optional.empty(),
         Optional.empty(),
-        server.node().pool().map(SimulatedPool::config));
+        server.host().pool().map(SimulatedPool::config));
   }
 
   /** Whether a new process has metrics. Only some have them, because they are slow. */
-  boolean measures() {
+  boolean shouldEnableMetrics() {
     return !logged || random.nextInt(MEASURED_ONE_OF) == 0;
   }
 
@@ -245,29 +259,29 @@ public final class SimulatedGroup {
     return random;
   }
 
-  public GroupKeys keys() {
+  public FixedGroupKeys keys() {
     return keys;
   }
 
   /** The process of the simulation itself, which has no faults. */
-  public SimulatedProcess world() {
-    return world;
+  public SimulatedProcess worldProcess() {
+    return worldProcess;
   }
 
-  public Env worldTime() {
-    return worldTime;
+  public Env worldEnv() {
+    return worldEnv;
   }
 
-  public MemoryWire wire() {
+  public MemoryNetworkFabric wire() {
     return wire;
   }
 
-  Witness witness() {
-    return witness;
+  RpcObserver observer() {
+    return observer;
   }
 
-  public List<SimulatedNode> nodes() {
-    return nodes;
+  public List<SimulatedHost> hosts() {
+    return hosts;
   }
 
   public List<SimulatedServer> servers() {
@@ -304,32 +318,33 @@ public final class SimulatedGroup {
   }
 
   /** The servers as seen by another server, which has a copy of the catalog on its own disk. */
-  private RemoteServerClient remote(Peer self, SimulatedServer.Life life) throws IOException {
+  private RemoteServerClient remoteClient(Peer self, SimulatedServer.Incarnation incarnation)
+      throws IOException {
     GroupDialer dialer =
         new GroupDialer(
-            life.network(),
-            new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", life.env()));
+            incarnation.network(),
+            new HelloHandshake(FixedGroupKeys.GROUP, self.name(), "simulation", incarnation.env()));
     return new RemoteServerClient(
-        GroupKeys.GROUP,
+        FixedGroupKeys.GROUP,
         catalog().address(),
         dialer,
-        keys.records(),
-        life.mount().directory("/known"),
-        life.env());
+        keys.recordVerifier(),
+        incarnation.mount().directory("/known"),
+        incarnation.env());
   }
 
   /** The servers as seen by a client with this name, which has a copy of the catalog. */
-  public RemoteServerClient remote(Peer self, MemoryNetwork network, Env env) {
+  public RemoteServerClient remoteClient(Peer self, MemoryNetwork network, Env env) {
     GroupDialer dialer =
         new GroupDialer(
-            network, new HelloHandshake(GroupKeys.GROUP, self.name(), "simulation", env));
+            network, new HelloHandshake(FixedGroupKeys.GROUP, self.name(), "simulation", env));
     MemoryDisk.Mount mount = clients.mount(self.name());
     try {
       return new RemoteServerClient(
-          GroupKeys.GROUP,
+          FixedGroupKeys.GROUP,
           catalog().address(),
           dialer,
-          keys.records(),
+          keys.recordVerifier(),
           mount.directory("/" + self.role().externalName()),
           env);
     } catch (IOException e) {
@@ -338,20 +353,20 @@ public final class SimulatedGroup {
   }
 
   /** The servers as seen by an operator. */
-  public RemoteServerClient operators() {
-    return operators;
+  public RemoteServerClient operatorClient() {
+    return operatorClient;
   }
 
   /** Starts all servers and adds them to the catalog. */
-  public void begin() throws IOException, InterruptedException {
+  public void start() throws IOException, InterruptedException {
     servers.forEach(SimulatedServer::start);
-    Peer operator = new Peer(GroupKeys.GROUP, "operator", Role.OPERATOR);
-    operators = remote(operator, new MemoryNetwork(wire, operator), worldTime);
+    Peer operator = new Peer(FixedGroupKeys.GROUP, "operator", Role.OPERATOR);
+    operatorClient = remoteClient(operator, new MemoryNetwork(wire, operator), worldEnv);
     for (SimulatedServer server : servers) {
       ServerRecord record =
           new ServerRecord(
-              server.name(), server.self().role(), server.node().name(), server.address(), "");
-      while (!isEntered(operators, record)) scheduler.sleep(Duration.ofSeconds(1).toNanos());
+              server.name(), server.self().role(), server.host().name(), server.address(), "");
+      while (!isEntered(operatorClient, record)) scheduler.sleep(Duration.ofSeconds(1).toNanos());
     }
   }
 
@@ -366,21 +381,21 @@ public final class SimulatedGroup {
   }
 
   /** Adds a listener for the starts of servers. */
-  public void onBegin(Consumer<String> listener) {
-    onBegin = listener;
+  public void onServerStart(Consumer<String> listener) {
+    onServerStart = listener;
   }
 
-  public void begins(SimulatedServer server) {
-    onBegin.accept(server.name());
+  public void notifyStarted(SimulatedServer server) {
+    onServerStart.accept(server.name());
   }
 
   /** Notifies the supervisor that a server died. The server is restarted after a while. */
-  void died(SimulatedServer server) {
+  void notifyDied(SimulatedServer server) {
     long delay = random.nextLong(1_000_000, RESTART_NANOS_MAX);
-    scheduler.at(scheduler.nanos() + delay, server::start);
+    scheduler.scheduleAt(scheduler.nanos() + delay, server::start);
   }
 
-  public void say(String what) {
-    scheduler.trace().line(scheduler.nanos(), "world", what);
+  public void trace(String what) {
+    scheduler.trace().addLine(scheduler.nanos(), "world", what);
   }
 }

@@ -7,13 +7,13 @@ import io.backstay.pool.Pool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
-import io.backstay.server.GroupKeys;
+import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerContext;
 import io.backstay.twin.JavaErasureCode;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryMounts;
+import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -46,7 +46,7 @@ public final class SimulatedPool {
 
   private static final Duration ILL_MAX = Duration.ofMinutes(1);
 
-  private enum Ill {
+  private enum DiskFault {
     UNREACHABLE,
     LOST,
     ERRORS,
@@ -60,12 +60,12 @@ public final class SimulatedPool {
   private final SimulatedServer server;
   private final RandomGenerator random;
   private final ErasureScheme scheme;
-  private final MemoryMounts mounts = new MemoryMounts();
+  private final MemoryPoolMounts mounts = new MemoryPoolMounts();
 
   /** Also those that are away. */
   private final Map<String, MemoryDisk> disks = new TreeMap<>();
 
-  private final Map<String, Ill> ills = new TreeMap<>();
+  private final Map<String, DiskFault> ills = new TreeMap<>();
 
   /** The mount points whose lost disk has not been given up yet, or replaced yet. */
   private final Set<String> lost = new TreeSet<>();
@@ -88,7 +88,7 @@ public final class SimulatedPool {
     for (int i = 0; i < scheme.shardCount(); i++) mountBlank("/d" + i);
     mounts.beforeEachOperation((path, operation) -> {
       if (looking) return;
-      beforeDisk.accept(server.node().name(), operation + " on " + path);
+      beforeDisk.accept(server.host().name(), operation + " on " + path);
       suffer(path);
     });
   }
@@ -112,9 +112,9 @@ public final class SimulatedPool {
             new JavaErasureCode(scheme),
             open ->
                 archive.create(
-                    context.withPoolRoot(Mirrored.over(open.dataDirectory(), server.node()))),
+                    context.withPoolRoot(PoolMirror.wrap(open.dataDirectory(), server.host()))),
             _ -> {
-              server.die();
+              server.kill();
               SeededScheduler.parkForever();
             });
     env.fork("attendant", () -> attend(poolOf(pooled), env));
@@ -123,7 +123,7 @@ public final class SimulatedPool {
 
   private void create(Env env) throws IOException {
     try {
-      Pool.create(Pool.Settings.of(config(), GroupKeys.GROUP, server.name()), mounts, env);
+      Pool.create(Pool.Settings.of(config(), FixedGroupKeys.GROUP, server.name()), mounts, env);
       created = true;
     } catch (BackstayException e) {
       throw new AssertionError(e);
@@ -208,7 +208,7 @@ public final class SimulatedPool {
     for (var next = Optional.of(Pool.ScrubCursor.START); next.isPresent(); ) {
       Pool.ScrubStepResult step = pool.scrub(next.get());
       if (step.lostStripes() > 0 && before == faults)
-        throw new Violation("Q17", "the pool has lost stripes at " + next.get());
+        throw new InvariantViolation("Q17", "the pool has lost stripes at " + next.get());
       next = step.next();
     }
     if (isHealthy(pool)) faultsRepaired = before;
@@ -224,18 +224,23 @@ public final class SimulatedPool {
   }
 
   /** Injects a fault into one of the weak disks. */
-  void befall(GroupFaults group) throws IOException {
-    if (!created || ills.containsValue(Ill.TOO_MANY_UNREACHABLE)) return;
+  void injectFault(GroupFaultInjector group) throws IOException {
+    if (!created || ills.containsValue(DiskFault.TOO_MANY_UNREACHABLE)) return;
     List<String> paths = new ArrayList<>(disks.keySet());
     Collections.shuffle(paths, random);
     if (faults == faultsRepaired) weak = List.copyOf(paths.subList(0, scheme.parity()));
-    String path = group.any(weak);
-    Ill ill = group.any(List.of(Ill.values()));
+    String path = group.pickRandom(weak);
+    DiskFault diskFault = group.pickRandom(List.of(DiskFault.values()));
     if (ills.containsKey(path) || lost.contains(path) || blank.contains(path)) return;
-    if (ill == Ill.TOO_MANY_UNREACHABLE && !(lost.isEmpty() && blank.isEmpty())) return;
+    if (diskFault == DiskFault.TOO_MANY_UNREACHABLE && !(lost.isEmpty() && blank.isEmpty())) return;
     faults++;
-    group.ill(Fault.POOL_DISK, server.node(), path + " " + ill, ILL_MAX, () -> ills.put(path, ill));
-    switch (ill) {
+    group.injectDiskFault(
+        Fault.POOL_DISK,
+        server.host(),
+        path + " " + diskFault,
+        ILL_MAX,
+        () -> ills.put(path, diskFault));
+    switch (diskFault) {
       case UNREACHABLE -> mounts.unplug(path);
       case LOST -> {
         mounts.unplug(path);
@@ -246,20 +251,20 @@ public final class SimulatedPool {
         mounts.unplug(paths.getFirst());
         weak.forEach(mounts::unplug);
       }
-      case ROTS -> poll(path, this::rot);
-      case FULL -> poll(path, this::fill);
+      case ROTS -> inspect(path, this::rot);
+      case FULL -> inspect(path, this::fill);
       case ERRORS, HANGS -> {}
     }
   }
 
-  private interface Poll {
-    void at(MemoryDisk disk, Directory top) throws IOException;
+  private interface DiskAccess {
+    void apply(MemoryDisk disk, Directory top) throws IOException;
   }
 
-  private void poll(String path, Poll poll) throws IOException {
+  private void inspect(String path, DiskAccess action) throws IOException {
     looking = true;
     try {
-      poll.at(disks.get(path), disks.get(path).directory(MemoryMounts.DIRECTORY));
+      action.apply(disks.get(path), disks.get(path).directory(MemoryPoolMounts.DIRECTORY));
     } finally {
       looking = false;
     }
@@ -279,31 +284,31 @@ public final class SimulatedPool {
           names.contains("shards") && random.nextBoolean()
               ? "shards"
               : names.get(random.nextInt(names.size()));
-      Optional<Directory> inner = Mirrored.folder(folder, name);
+      Optional<Directory> inner = PoolMirror.folder(folder, name);
       if (inner.isPresent()) {
         folder = inner.get();
         continue;
       }
       long size = folder.sizeBytes(name);
       if (size > 0)
-        disk.rot(folder.description() + "/" + name, random.nextLong(size), random.nextInt(8));
+        disk.flipBit(folder.description() + "/" + name, random.nextLong(size), random.nextInt(8));
       return;
     }
   }
 
   private void suffer(String path) {
-    if (ills.get(path) == Ill.ERRORS && random.nextInt(20) == 0)
-      MemoryMounts.fail(new IOException(path + ": Input/output error"));
+    if (ills.get(path) == DiskFault.ERRORS && random.nextInt(20) == 0)
+      MemoryPoolMounts.fail(new IOException(path + ": Input/output error"));
     try {
-      while (ills.get(path) == Ill.HANGS)
-        server.life().orElseThrow().env().sleep(Duration.ofSeconds(5));
+      while (ills.get(path) == DiskFault.HANGS)
+        server.incarnation().orElseThrow().env().sleep(Duration.ofSeconds(5));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
   /** All disks but the lost ones are back, and work. */
-  void heal() {
+  void repairDisks() {
     ills.clear();
     disks.forEach((path, disk) -> {
       disk.capacity(Long.MAX_VALUE);

@@ -18,7 +18,7 @@ public final class SimulatedProcess {
     return dead;
   }
 
-  void die() {
+  void markDead() {
     dead = true;
   }
 

@@ -2,7 +2,7 @@ package io.backstay.sim;
 
 import io.backstay.seam.Env;
 import io.backstay.server.ConnectionAcceptor;
-import io.backstay.server.GroupKeys;
+import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.RoleService;
 import io.backstay.twin.MemoryDisk;
@@ -22,32 +22,33 @@ import java.util.Optional;
 /** A server of the group. Its disk survives the death of its process. */
 public final class SimulatedServer {
   /** Creates the role of a new process. */
-  interface Make {
-    RoleService service(Life life) throws IOException;
+  interface ServiceFactory {
+    RoleService create(Incarnation incarnation) throws IOException;
   }
 
   /** The objects of one process, which die with it. */
-  public record Life(
+  public record Incarnation(
       SimulatedProcess process, MemoryDisk.Mount mount, MemoryNetwork network, Env env) {}
 
   private final SimulatedGroup group;
-  private final SimulatedNode node;
+  private final SimulatedHost host;
   private final Peer self;
-  private final Make make;
-  private Optional<Life> life = Optional.empty();
+  private final ServiceFactory serviceFactory;
+  private Optional<Incarnation> incarnation = Optional.empty();
   private Optional<RoleService> service = Optional.empty();
-  private Optional<String> failedStart = Optional.empty();
+  private Optional<String> startFailure = Optional.empty();
   private boolean stopping;
   private long outageEndNanos;
   private long servesSinceNanos;
   private int lives;
 
-  SimulatedServer(SimulatedGroup group, SimulatedNode node, Peer self, Make make) {
+  SimulatedServer(
+      SimulatedGroup group, SimulatedHost host, Peer self, ServiceFactory serviceFactory) {
     this.group = group;
-    this.node = node;
+    this.host = host;
     this.self = self;
-    this.make = make;
-    node.add(this);
+    this.serviceFactory = serviceFactory;
+    host.add(this);
   }
 
   public String name() {
@@ -58,8 +59,8 @@ public final class SimulatedServer {
     return self;
   }
 
-  public SimulatedNode node() {
-    return node;
+  public SimulatedHost host() {
+    return host;
   }
 
   public String address() {
@@ -67,7 +68,7 @@ public final class SimulatedServer {
   }
 
   public boolean isAlive() {
-    return life.isPresent();
+    return incarnation.isPresent();
   }
 
   /** Whether it accepts connections. */
@@ -76,7 +77,7 @@ public final class SimulatedServer {
   }
 
   /** Whether it has accepted connections for at least this long. */
-  public boolean servesSince(Duration duration) {
+  public boolean hasServedFor(Duration duration) {
     if (!isServing()) return false;
     long paused = process().map(SimulatedProcess::pausedUntilNanos).orElse(0L);
     long since = Math.max(servesSinceNanos, paused);
@@ -84,62 +85,63 @@ public final class SimulatedServer {
   }
 
   /** The reason why its last start failed, if it did. */
-  public Optional<String> failedStart() {
-    return failedStart;
+  public Optional<String> startFailure() {
+    return startFailure;
   }
 
-  public Optional<Life> life() {
-    return life;
+  public Optional<Incarnation> incarnation() {
+    return incarnation;
   }
 
   public Optional<SimulatedProcess> process() {
-    return life.map(Life::process);
+    return incarnation.map(Incarnation::process);
   }
 
   public void start() {
     if (isAlive() || group.scheduler().nanos() < outageEndNanos) return;
     SimulatedProcess process = new SimulatedProcess(name() + "." + ++lives);
-    Life begun =
-        new Life(
+    Incarnation begun =
+        new Incarnation(
             process,
-            node.disk().mount(process.name()),
+            host.disk().mount(process.name()),
             new MemoryNetwork(group.wire(), self),
-            new SimulatedTime(group.scheduler(), process, node::clockAheadNanos));
-    life = Optional.of(begun);
-    group.begins(this);
+            new SimulatedEnv(group.scheduler(), process, host::clockAheadNanos));
+    incarnation = Optional.of(begun);
+    group.notifyStarted(this);
     stopping = false;
     begun.env().fork("main", () -> main(begun));
   }
 
-  private void main(Life mine) {
+  private void main(Incarnation mine) {
     try {
-      RoleService role = make.service(mine);
+      RoleService role = serviceFactory.create(mine);
       MeterRegistry metrics = new SimpleMeterRegistry();
-      if (group.measures()) role.registerMetrics(metrics);
+      if (group.shouldEnableMetrics()) role.registerMetrics(metrics);
       role.start();
-      failedStart = Optional.empty();
-      Network network = new TappedNetwork(name(), mine.network(), group.witness());
+      startFailure = Optional.empty();
+      Network network = new TappedNetwork(name(), mine.network(), group.observer());
       Network.Listener listener = network.listen(address());
       service = Optional.of(role);
       servesSinceNanos = group.scheduler().nanos();
-      HelloHandshake hello = new HelloHandshake(GroupKeys.GROUP, name(), "simulation", mine.env());
+      HelloHandshake hello =
+          new HelloHandshake(FixedGroupKeys.GROUP, name(), "simulation", mine.env());
       new ConnectionAcceptor(listener, hello, role, () -> info(mine), metrics, mine.env()).start();
     } catch (IOException e) {
-      failedStart = Optional.of(e.toString());
-      group.say(name() + " cannot start: " + e.getMessage());
-      die();
+      startFailure = Optional.of(e.toString());
+      group.trace(name() + " cannot start: " + e.getMessage());
+      kill();
       SeededScheduler.parkForever();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
-  private Reply.ServerInfo info(Life mine) {
+  private Reply.ServerInfo info(Incarnation mine) {
     return new Reply.ServerInfo(
         name(),
         self.role(),
-        node.name(),
-        GroupKeys.GROUP,
+        host.name(),
+        FixedGroupKeys.GROUP,
         lives,
         mine.env().now(),
         "simulation",
@@ -152,15 +154,15 @@ public final class SimulatedServer {
   }
 
   /** Kills the process as SIGKILL does. The supervisor restarts it. */
-  public void die() {
-    if (life.isEmpty()) return;
-    Life ended = life.get();
-    life = Optional.empty();
+  public void kill() {
+    if (incarnation.isEmpty()) return;
+    Incarnation ended = incarnation.get();
+    incarnation = Optional.empty();
     service = Optional.empty();
     group.scheduler().kill(ended.process());
     ended.mount().die();
-    ended.network().processDeath(group.random());
-    group.died(this);
+    ended.network().killProcess(group.random());
+    group.notifyDied(this);
   }
 
   /** Whether it is about to stop cleanly. */
@@ -169,24 +171,24 @@ public final class SimulatedServer {
   }
 
   /** Kills the server and keeps it offline for at least this long. */
-  public void leave(long outageNanos) {
+  public void takeOffline(long outageNanos) {
     outageEndNanos = group.scheduler().nanos() + outageNanos;
-    die();
-    group.scheduler().at(outageEndNanos, this::start);
+    kill();
+    group.scheduler().scheduleAt(outageEndNanos, this::start);
   }
 
   /** Restarts the server now if it is offline. */
-  public void comeBack() {
+  public void bringOnline() {
     outageEndNanos = 0;
     start();
   }
 
   /** Stops the process as SIGTERM does: its operations reach a steady state before it exits. */
-  public void stopInOrder() {
+  public void stopGracefully() {
     if (service.isEmpty() || stopping) return;
     stopping = true;
     RoleService role = service.get();
-    Life ending = life.orElseThrow();
+    Incarnation ending = incarnation.orElseThrow();
     ending
         .env()
         .fork(
@@ -197,7 +199,7 @@ public final class SimulatedServer {
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
               }
-              die();
+              kill();
               SeededScheduler.parkForever();
             });
   }

@@ -3,7 +3,7 @@ package io.backstay.sim;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.WorkResult;
-import io.backstay.server.GroupKeys;
+import io.backstay.server.FixedGroupKeys;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ import java.util.random.RandomGenerator;
  * </pre>
  */
 final class Simulation {
-  private static final GroupKeys KEYS = new GroupKeys();
+  private static final FixedGroupKeys KEYS = new FixedGroupKeys();
   private static final long STEPS_MAX = 3_000_000;
   private static final long POLL_INTERVAL_STEPS = 2_000;
   private static final Duration ENDS_WITHIN = Duration.ofHours(3);
@@ -62,13 +62,13 @@ final class Simulation {
   private final Trace trace;
   private final SeededScheduler scheduler;
   private final RandomGenerator random;
-  private final Chaos chaos;
-  private final Expectations expectations;
+  private final FaultScheduler faultScheduler;
+  private final ReplyChecker replyChecker;
   private final SimulatedGroup group;
-  private final Engine engine;
-  private final Inspection inspection;
-  private final Faults faults;
-  private final Users users;
+  private final FakeWorkflowEngine engine;
+  private final DiskStateChecker stateChecker;
+  private final PlainFaultInjector faults;
+  private final UserWorkload users;
   private Optional<Throwable> failure = Optional.empty();
   private boolean over;
 
@@ -77,26 +77,27 @@ final class Simulation {
     this.trace = new Trace(listener);
     this.scheduler = new SeededScheduler(seed, trace);
     this.random = scheduler.splitRandom();
-    this.chaos = new Chaos(scheduler, Fault.TO_PLAIN_VOLUMES, Chaos.Tempo.MINUTES);
-    this.expectations = new Expectations(scheduler::nanos);
+    this.faultScheduler =
+        new FaultScheduler(scheduler, Fault.TO_PLAIN_VOLUMES, FaultScheduler.TimeScale.MINUTES);
+    this.replyChecker = new ReplyChecker(scheduler::nanos);
     this.group =
         new SimulatedGroup(
-            scheduler, KEYS, expectations, chaos::beforeDisk, SimulatedGroup.WITHOUT_LOGS);
+            scheduler, KEYS, replyChecker, faultScheduler::beforeDisk, SimulatedGroup.WITHOUT_LOGS);
     group.addPools(seed);
-    group.wire().beforeEachOperation(chaos::beforeNetwork);
-    group.onBegin(chaos::begins);
-    this.engine = new Engine(group);
-    expectations.cancelled(engine::isCancelled);
-    this.inspection = new Inspection(group, expectations);
-    this.faults = new Faults(group, engine, expectations, inspection, chaos);
+    group.wire().beforeEachOperation(faultScheduler::beforeNetwork);
+    group.onServerStart(faultScheduler::onProcessStart);
+    this.engine = new FakeWorkflowEngine(group);
+    replyChecker.cancelledCheck(engine::isCancelled);
+    this.stateChecker = new DiskStateChecker(group, replyChecker);
+    this.faults = new PlainFaultInjector(group, engine, replyChecker, stateChecker, faultScheduler);
     this.users =
-        new Users(
+        new UserWorkload(
             group,
             engine,
-            expectations,
-            inspection,
-            new Verdicts(engine, expectations, inspection, chaos),
-            chaos);
+            replyChecker,
+            stateChecker,
+            new RunOutcomeChecker(engine, replyChecker, stateChecker, faultScheduler),
+            faultScheduler);
   }
 
   /** Runs the world of a seed. */
@@ -106,30 +107,30 @@ final class Simulation {
   }
 
   /** Runs a world whose only faults are those in the story, to test one thing. */
-  static Result tell(long seed, Story story) {
+  static Result runScenario(long seed, WorldScenario worldScenario) {
     Simulation simulation = new Simulation(seed, Optional.empty());
     return simulation.turn(() -> {
-      simulation.group.begin();
-      story.tell(simulation);
+      simulation.group.start();
+      worldScenario.run(simulation);
     });
   }
 
   /** The events of a world, run by one of its threads. */
-  interface Story {
-    void tell(Simulation world) throws Exception;
+  interface WorldScenario {
+    void run(Simulation world) throws Exception;
   }
 
-  private interface Act {
-    void act() throws Exception;
+  private interface Action {
+    void run() throws Exception;
   }
 
-  private Thread fork(String name, Act act) {
+  private Thread fork(String name, Action action) {
     return scheduler.fork(
-        group.world(),
+        group.worldProcess(),
         name,
         () -> {
           try {
-            act.act();
+            action.run();
           } catch (RuntimeException e) {
             throw e;
           } catch (Exception e) {
@@ -138,22 +139,22 @@ final class Simulation {
         });
   }
 
-  private Result turn(Act story) {
+  private Result turn(Action story) {
     try (TracedLog log = new TracedLog(scheduler)) {
       fork(
           "story",
           () -> {
-            story.act();
+            story.run();
             over = true;
           });
       while (!over) {
         if (!scheduler.step())
-          throw new Violation("9", "nothing can happen any more\n" + scheduler.stacks());
-        if (!expectations.violations().isEmpty()) throw expectations.violations().getFirst();
-        if (!scheduler.escaped().isEmpty()) throw scheduler.escaped().getFirst();
-        if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) inspection.archive();
-        DirectMemory.keepFree();
-        if (scheduler.steps() > STEPS_MAX) throw new Violation("9", "it has no end");
+          throw new InvariantViolation("9", "nothing can happen any more\n" + scheduler.stacks());
+        if (!replyChecker.violations().isEmpty()) throw replyChecker.violations().getFirst();
+        if (!scheduler.uncaughtErrors().isEmpty()) throw scheduler.uncaughtErrors().getFirst();
+        if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) stateChecker.checkArchive();
+        DirectMemoryReclaimer.reclaimIfNeeded();
+        if (scheduler.steps() > STEPS_MAX) throw new InvariantViolation("9", "it has no end");
       }
     } catch (Throwable e) {
       // Any exception counts as a bug found with this seed.
@@ -166,11 +167,11 @@ final class Simulation {
         trace.hash(),
         scheduler.steps(),
         scheduler.nanos(),
-        chaos.counts(),
-        expectations.counts(),
+        faultScheduler.counts(),
+        replyChecker.counts(),
         engine.runs().size(),
-        inspection.restoresCompared(),
-        inspection.bytesCompared(),
+        stateChecker.restoresCompared(),
+        stateChecker.bytesCompared(),
         failure,
         trace.lastLines());
   }
@@ -183,34 +184,34 @@ final class Simulation {
     return group;
   }
 
-  Engine engine() {
+  FakeWorkflowEngine engine() {
     return engine;
   }
 
-  Users users() {
+  UserWorkload users() {
     return users;
   }
 
-  Inspection inspection() {
-    return inspection;
+  DiskStateChecker stateChecker() {
+    return stateChecker;
   }
 
-  Expectations expectations() {
-    return expectations;
+  ReplyChecker replyChecker() {
+    return replyChecker;
   }
 
   /**
    * Schedules an action before the given operation of a server or worker, after skipping some
    * occurrences.
    */
-  void before(String name, String operation, int skipped, Runnable action) {
-    chaos.before(name, operation, skipped, action);
+  void runBefore(String name, String operation, int skipped, Runnable action) {
+    faultScheduler.before(name, operation, skipped, action);
   }
 
   // ---- the events
 
   private void live() throws IOException, InterruptedException {
-    group.begin();
+    group.start();
     List<VolumeModel> volumes = makeVolumes();
     boolean calmBeginning = random.nextInt(4) > 0;
     if (!calmBeginning) beginChaos();
@@ -220,12 +221,16 @@ final class Simulation {
     int many = 1 + random.nextInt(4);
     for (int i = 0; i < many; i++) {
       int runs = 2 + random.nextInt(4);
-      acting.add(fork("user", () -> users.act(runs)));
+      acting.add(fork("user", () -> users.runRandomOperations(runs)));
     }
     Duration timeout = Duration.ofHours(6);
-    await("the users' runs", timeout, () -> acting.stream().noneMatch(Thread::isAlive), chaos::end);
-    chaos.end();
-    faults.heal();
+    await(
+        "the users' runs",
+        timeout,
+        () -> acting.stream().noneMatch(Thread::isAlive),
+        faultScheduler::disable);
+    faultScheduler.disable();
+    faults.repairDisk();
     await(
         "the runs",
         ENDS_WITHIN,
@@ -237,20 +242,20 @@ final class Simulation {
   }
 
   private void beginChaos() {
-    chaos.begin(faults);
-    fork("chaos", chaos::run);
+    faultScheduler.enable(faults);
+    fork("chaos", faultScheduler::run);
   }
 
   private List<VolumeModel> makeVolumes() throws IOException {
-    SimulatedNode node = group.storage().node();
-    node.disk().canFreeze(random.nextInt(3) == 0);
-    node.disk().canStamp(random.nextInt(4) > 0);
+    SimulatedHost node = group.storage().host();
+    node.disk().setFreezeSupported(random.nextInt(3) == 0);
+    node.disk().setStampsSupported(random.nextInt(4) > 0);
     List<VolumeModel> volumes = new ArrayList<>();
     int many = 1 + random.nextInt(2);
     for (int i = 0; i < many; i++) {
       ModelImage image = ModelImage.random(size(), random);
       volumes.add(
-          expectations.add(SourceVolume.make("v" + i, node, random.nextInt(4) == 0, image)));
+          replyChecker.add(SourceVolume.create("v" + i, node, random.nextInt(4) == 0, image)));
     }
     return volumes;
   }
@@ -278,13 +283,13 @@ final class Simulation {
     for (boolean late = false; !condition.holds(); ) {
       if (scheduler.nanos() > until) {
         if (late || what.equals("the runs") || !what.startsWith("the users"))
-          throw new Violation(
+          throw new InvariantViolation(
               "9",
               "%s: not over after %s; open are %s; servers %s\n%s"
                   .formatted(what, atMost, open(), starts(), scheduler.stacks()));
         late = true;
         inVain.run();
-        faults.heal();
+        faults.repairDisk();
         until = scheduler.nanos() + ENDS_WITHIN.toNanos();
       }
       scheduler.sleep(Duration.ofSeconds(5).toNanos());
@@ -298,7 +303,8 @@ final class Simulation {
   private List<String> starts() {
     return group.servers().stream()
         .map(server ->
-            server.name() + (server.isServing() ? " serves" : " does not: " + server.failedStart()))
+            server.name()
+                + (server.isServing() ? " serves" : " does not: " + server.startFailure()))
         .toList();
   }
 
@@ -308,8 +314,8 @@ final class Simulation {
     scheduler.sleep(Duration.ofMinutes(1).toNanos());
     await("operations of runs that are over", ENDS_WITHIN, this::nothingRuns, () -> {});
     for (SimulatedServer server : group.servers()) {
-      if (random.nextBoolean()) server.stopInOrder();
-      else if (random.nextBoolean()) server.die();
+      if (random.nextBoolean()) server.stopGracefully();
+      else if (random.nextBoolean()) server.kill();
     }
     scheduler.sleep(Duration.ofSeconds(1).toNanos());
     await(
@@ -317,48 +323,52 @@ final class Simulation {
         Duration.ofMinutes(10),
         () -> group.servers().stream().allMatch(SimulatedServer::isServing),
         () -> {});
-    inspection.steady();
-    for (SimulatedNode node : group.nodes()) inspection.bytes(node);
+    stateChecker.checkSteadyState();
+    for (SimulatedHost node : group.hosts()) stateChecker.checkAllBytes(node);
   }
 
   private boolean nothingRuns() throws IOException {
     try {
-      inspection.nothingRuns();
+      stateChecker.checkNothingRuns();
       return true;
-    } catch (Violation e) {
+    } catch (InvariantViolation e) {
       return false;
     }
   }
 
   /** Restores every restorable point one last time. */
   private void lastCheck() throws IOException, InterruptedException {
-    for (VolumeModel volume : expectations.volumes().values()) {
+    for (VolumeModel volume : replyChecker.volumes().values()) {
       StoredRun backup = users.backUp(volume);
-      boolean there = backup.outcome().orElseThrow() instanceof SimulationResult.Done;
-      if (!there && !isUnknown(backup)) throw new Violation("9", "the last backup: " + backup);
-      inspection.archive();
-      for (long gid : inspection.gids(volume)) {
+      boolean there = backup.outcome().orElseThrow() instanceof SimulatedRunOutcome.Done;
+      if (!there && !isUnknown(backup))
+        throw new InvariantViolation("9", "the last backup: " + backup);
+      stateChecker.checkArchive();
+      for (long gid : stateChecker.gids(volume)) {
         mustBeDone(users.verify(volume, gid), volume, gid);
         if (random.nextInt(2) == 0 || there && gid == volume.points().lastKey())
           mustBeDone(users.restore(volume, gid), volume, gid);
       }
     }
-    inspection.steady();
-    for (SimulatedNode node : group.nodes()) inspection.bytes(node);
+    stateChecker.checkSteadyState();
+    for (SimulatedHost node : group.hosts()) stateChecker.checkAllBytes(node);
   }
 
   private static boolean isUnknown(StoredRun run) {
-    return run.outcome().orElseThrow() instanceof SimulationResult.Refused(ErrorInfo error)
+    return run.outcome().orElseThrow() instanceof SimulatedRunOutcome.Refused(ErrorInfo error)
         && error.code() == ErrorCode.UNKNOWN_VOLUME;
   }
 
   private static void mustBeDone(StoredRun run, VolumeModel volume, long gid) {
     boolean done =
-        run.outcome().orElseThrow() instanceof SimulationResult.Done(Object result)
+        run.outcome().orElseThrow() instanceof SimulatedRunOutcome.Done(Object result)
             && result instanceof WorkResult;
-    if (done == volume.mustBeFoundRotten(gid, run.beganNanos()) && !volume.rotten().contains(gid))
-      throw new Violation("3", "the last check: %s ended as %s".formatted(run, run.outcome()));
-    if (!done && !volume.rotten().contains(gid))
-      throw new Violation("3", "the last check: %s ended as %s".formatted(run, run.outcome()));
+    if (done == volume.mustDetectCorruption(gid, run.beganNanos())
+        && !volume.corruptedGids().contains(gid))
+      throw new InvariantViolation(
+          "3", "the last check: %s ended as %s".formatted(run, run.outcome()));
+    if (!done && !volume.corruptedGids().contains(gid))
+      throw new InvariantViolation(
+          "3", "the last check: %s ended as %s".formatted(run, run.outcome()));
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,14 +23,14 @@ class SimulationIT {
 
   @Test
   void everyByteIsRestoredAndAllWorkFinishesDespiteFaults() {
-    Sample.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(SimulationIT::live);
+    CaseSampler.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(SimulationIT::live);
   }
 
   /** Rules Q13 to Q17. */
   @Test
   @Tag("campaign")
   void soItIsWithAnArchiveOnAPoolWhoseDisksFail() {
-    Sample.ofSeeds(SimulatedPool.FIRST_SEED, 4, SEEDS / 5).forEach(SimulationIT::live);
+    CaseSampler.ofSeeds(SimulatedPool.FIRST_SEED, 4, SEEDS / 5).forEach(SimulationIT::live);
   }
 
   @Test

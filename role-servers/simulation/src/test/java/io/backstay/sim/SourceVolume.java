@@ -14,27 +14,27 @@ final class SourceVolume {
   record Version(long fromNanos, ModelImage image) {}
 
   private final String name;
-  private final SimulatedNode node;
+  private final SimulatedHost node;
   private final String path;
   private final List<Version> versions = new ArrayList<>();
   private final Map<String, Version> byEvidence = new HashMap<>();
 
-  private SourceVolume(String name, SimulatedNode node, String path) {
+  private SourceVolume(String name, SimulatedHost node, String path) {
     this.name = name;
     this.node = node;
     this.path = path;
   }
 
-  static SourceVolume make(String name, SimulatedNode node, boolean blockDevice, ModelImage image)
+  static SourceVolume create(String name, SimulatedHost node, boolean blockDevice, ModelImage image)
       throws IOException {
     SourceVolume volume = new SourceVolume(name, node, "/dev/" + name);
-    node.make(volume.path, blockDevice, image.sizeBytes());
+    node.createZeroed(volume.path, blockDevice, image.sizeBytes());
     for (int i = 0; i < image.ranges(); i++) {
       if (!isZero(image.range(i)))
         node.write(volume.path, (long) i * ModelImage.RANGE_BYTES, image.range(i));
     }
     volume.versions.add(new Version(0, image));
-    volume.noteEvidence();
+    volume.recordChangeStamp();
     return volume;
   }
 
@@ -52,29 +52,30 @@ final class SourceVolume {
   }
 
   long sizeBytes() {
-    return now().image().sizeBytes();
+    return currentVersion().image().sizeBytes();
   }
 
-  Version now() {
+  Version currentVersion() {
     return versions.getLast();
   }
 
   /** Changes several parts of the source at the same moment. The change is durable immediately. */
   void change(RandomGenerator random, long nanos) throws IOException {
-    ModelImage image = now().image();
+    ModelImage image = currentVersion().image();
     for (int i = random.nextInt(3); i >= 0; i--) {
       int range = random.nextInt(image.ranges());
-      byte[] bytes = image.changed(range, random);
+      byte[] bytes = image.mutateRange(range, random);
       node.write(path, (long) range * ModelImage.RANGE_BYTES, bytes);
-      image = image.with(range, bytes);
+      image = image.withRange(range, bytes);
     }
     versions.add(new Version(nanos, image));
-    noteEvidence();
+    recordChangeStamp();
   }
 
   /** To be called whenever the change stamp may be different: after changes and restarts. */
-  void noteEvidence() throws IOException {
-    byEvidence.put(node.poll(mount -> mount.devices().changeStamp(path)).evidence(), now());
+  void recordChangeStamp() throws IOException {
+    byEvidence.put(
+        node.inspect(mount -> mount.devices().changeStamp(path)).evidence(), currentVersion());
   }
 
   /** The data of the source when it had this change stamp. */
@@ -83,7 +84,7 @@ final class SourceVolume {
   }
 
   /** All versions between two times, oldest first. */
-  List<ModelImage> between(long fromNanos, long toNanos) {
+  List<ModelImage> versionsBetween(long fromNanos, long toNanos) {
     List<ModelImage> images = new ArrayList<>();
     for (int i = 0; i < versions.size(); i++) {
       long until = i + 1 < versions.size() ? versions.get(i + 1).fromNanos() : Long.MAX_VALUE;

@@ -10,7 +10,7 @@ import java.util.Optional;
 public final class StoredRun {
   /** The steps of a run. They are deterministic except for the results of the steps. */
   public interface Script {
-    Object run(Execution steps) throws BackstayException, CancelledException, InterruptedException;
+    Object run(RunAttempt steps) throws BackstayException, CancelledException, InterruptedException;
   }
 
   /** Thrown when the run stops because it was cancelled. */
@@ -25,8 +25,8 @@ public final class StoredRun {
   private final Script script;
   private final long beganNanos;
   private final Map<String, Object> history = new HashMap<>();
-  private final SimulatedGate closed;
-  private Optional<SimulationResult> outcome = Optional.empty();
+  private final SimulatedWakeSignal closed;
+  private Optional<SimulatedRunOutcome> outcome = Optional.empty();
   private long endedNanos = Long.MAX_VALUE;
   private boolean cancelRequested;
   private long attempt;
@@ -44,7 +44,7 @@ public final class StoredRun {
     this.kind = kind;
     this.script = script;
     this.beganNanos = scheduler.nanos();
-    this.closed = new SimulatedGate(scheduler);
+    this.closed = new SimulatedWakeSignal(scheduler);
   }
 
   public String workflowId() {
@@ -84,7 +84,7 @@ public final class StoredRun {
     return outcome.isEmpty();
   }
 
-  public Optional<SimulationResult> outcome() {
+  public Optional<SimulatedRunOutcome> outcome() {
     return outcome;
   }
 
@@ -105,7 +105,7 @@ public final class StoredRun {
     return ++attempt;
   }
 
-  void close(SimulationResult how, long nanos) {
+  void close(SimulatedRunOutcome how, long nanos) {
     if (outcome.isPresent()) return;
     outcome = Optional.of(how);
     endedNanos = nanos;
@@ -113,7 +113,7 @@ public final class StoredRun {
   }
 
   /** Only one thread may wait. */
-  public SimulationResult await() throws InterruptedException {
+  public SimulatedRunOutcome await() throws InterruptedException {
     while (outcome.isEmpty()) closed.await(java.time.Duration.ofDays(10_000));
     return outcome.get();
   }

@@ -9,8 +9,8 @@ import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.util.Optional;
 
-/** A server's network whose incoming connections are watched by a {@link Witness}. */
-record TappedNetwork(String server, Network network, Witness witness) implements Network {
+/** A server's network whose incoming connections are watched by a {@link RpcObserver}. */
+record TappedNetwork(String server, Network network, RpcObserver observer) implements Network {
   @Override
   public Channel connect(String address) throws IOException {
     return network.connect(address);
@@ -41,7 +41,7 @@ record TappedNetwork(String server, Network network, Witness witness) implements
     private final Channel channel;
     private Optional<Command> asked = Optional.empty();
     private Optional<Message.OpenImage> opened = Optional.empty();
-    private Witness.Before before;
+    private RpcObserver.PriorState priorState;
 
     private Tap(Channel channel) {
       this.channel = channel;
@@ -57,11 +57,11 @@ record TappedNetwork(String server, Network network, Witness witness) implements
       Frame frame = channel.receive();
       if (frame.message() instanceof Message.Request(Command command)) {
         asked = Optional.of(command);
-        before = witness.asked(server, peer(), command);
+        priorState = observer.onRequest(server, peer(), command);
       }
       if (frame.message() instanceof Message.OpenImage open) {
         opened = Optional.of(open);
-        before = witness.opened(server, open);
+        priorState = observer.onTransferOpened(server, open);
       }
       return frame;
     }
@@ -69,18 +69,18 @@ record TappedNetwork(String server, Network network, Witness witness) implements
     @Override
     public void send(Frame frame) throws IOException, InterruptedException {
       if (frame.message() instanceof Message.Response response && asked.isPresent())
-        witness.answered(server, peer(), asked.get(), before, response.reply());
-      if (opened.isPresent()) hear(opened.get(), frame.message());
+        observer.onReply(server, peer(), asked.get(), priorState, response.reply());
+      if (opened.isPresent()) observe(opened.get(), frame.message());
       channel.send(frame);
     }
 
-    private void hear(Message.OpenImage open, Message said) {
-      if (said instanceof Message.ImageResume resume)
-        witness.imageResumed(server, open, before, resume);
-      if (said instanceof Message.ImageDurable durable)
-        witness.imageDurable(server, open, durable.upTo());
-      if (said instanceof Message.Committed committed)
-        witness.imageCommitted(server, open, committed);
+    private void observe(Message.OpenImage open, Message message) {
+      if (message instanceof Message.ImageResume resume)
+        observer.onImageResumed(server, open, priorState, resume);
+      if (message instanceof Message.ImageDurable durable)
+        observer.onImageDurable(server, open, durable.upTo());
+      if (message instanceof Message.Committed committed)
+        observer.onImageCommitted(server, open, committed);
     }
 
     @Override

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
  * had the same events in the same order.
  */
 public final class Trace {
-  private static final int LINES_KEPT = 300;
+  private static final int LINES_MAX = 300;
   private static final long PRIME = 0x100000001b3L;
 
   private record Line(long nanos, String who, String what) {
@@ -31,22 +31,22 @@ public final class Trace {
     this.listener = listener;
   }
 
-  void number(long value) {
+  void addNumber(long value) {
     hash = (Long.rotateLeft(hash, 5) ^ value) * PRIME;
   }
 
-  public void line(long nanos, String who, String what) {
-    number(nanos);
-    number(who.hashCode());
-    number(what.hashCode());
-    note(nanos, who, what);
+  public void addLine(long nanos, String who, String what) {
+    addNumber(nanos);
+    addNumber(who.hashCode());
+    addNumber(what.hashCode());
+    addUnhashedLine(nanos, who, what);
   }
 
   /** Adds a line that is excluded from the hash, because it may vary in insignificant ways. */
-  void note(long nanos, String who, String what) {
+  void addUnhashedLine(long nanos, String who, String what) {
     Line line = new Line(nanos, who, what);
     last.add(line);
-    if (last.size() > LINES_KEPT) last.remove();
+    if (last.size() > LINES_MAX) last.remove();
     listener.ifPresent(notified -> notified.accept(line.toString()));
   }
 

@@ -11,12 +11,12 @@ import org.slf4j.LoggerFactory;
 /** Writes the log lines of the servers only to the trace of the running simulation. */
 public final class TracedLog implements AutoCloseable {
   private final Logger root = root();
-  private final Lines lines;
+  private final TraceAppender traceAppender;
 
-  private static final class Lines extends AppenderBase<ILoggingEvent> {
+  private static final class TraceAppender extends AppenderBase<ILoggingEvent> {
     private final SeededScheduler scheduler;
 
-    private Lines(SeededScheduler scheduler) {
+    private TraceAppender(SeededScheduler scheduler) {
       this.scheduler = scheduler;
     }
 
@@ -27,7 +27,7 @@ public final class TracedLog implements AutoCloseable {
       String cause = thrown == null ? "" : " " + thrown.getClassName() + ": " + thrown.getMessage();
       scheduler
           .trace()
-          .note(
+          .addUnhashedLine(
               scheduler.nanos(),
               scheduler.current().process().name(),
               event.getLevel() + " " + event.getFormattedMessage() + cause);
@@ -37,10 +37,10 @@ public final class TracedLog implements AutoCloseable {
   public TracedLog(SeededScheduler scheduler) {
     root.detachAndStopAllAppenders();
     root.setLevel(Level.INFO);
-    lines = new Lines(scheduler);
-    lines.setContext(root.getLoggerContext());
-    lines.start();
-    root.addAppender(lines);
+    traceAppender = new TraceAppender(scheduler);
+    traceAppender.setContext(root.getLoggerContext());
+    traceAppender.start();
+    root.addAppender(traceAppender);
   }
 
   private static Logger root() {
@@ -49,7 +49,7 @@ public final class TracedLog implements AutoCloseable {
 
   @Override
   public void close() {
-    root.detachAppender(lines);
-    lines.stop();
+    root.detachAppender(traceAppender);
+    traceAppender.stop();
   }
 }

@@ -11,26 +11,26 @@ import java.util.TreeSet;
 /** The model of one volume, without its source: its points and the promises about it. */
 final class VolumeModel {
   /** The durable position of an image that an archive reported, for one state of the source. */
-  record Claim(String key, String operation, long upTo) {}
+  record DurablePosition(String key, String operation, long upTo) {}
 
   /**
    * Stored bits of a point were flipped.
    *
    * @param matters whether every reader of the point must detect this
    */
-  record Rot(long sinceNanos, boolean matters) {}
+  record Corruption(long sinceNanos, boolean matters) {}
 
   private final SourceVolume source;
   private final TreeMap<Long, PointModel> points = new TreeMap<>();
-  private final TreeMap<Long, String> notified = new TreeMap<>();
-  private final Set<Long> mayGo = new TreeSet<>();
-  private final Set<String> clears = new TreeSet<>();
-  private final TreeMap<Long, Rot> rotten = new TreeMap<>();
+  private final TreeMap<Long, String> reportedGids = new TreeMap<>();
+  private final Set<Long> deletableGids = new TreeSet<>();
+  private final Set<String> pendingClears = new TreeSet<>();
+  private final TreeMap<Long, Corruption> corruptedGids = new TreeMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
   private final Map<Long, String> holders = new TreeMap<>();
   private final Map<String, Long> beganNanos = new HashMap<>();
-  private final Set<String> known = new HashSet<>();
-  private Optional<Claim> claim = Optional.empty();
+  private final Set<String> acceptedOperations = new HashSet<>();
+  private Optional<DurablePosition> claim = Optional.empty();
 
   VolumeModel(SourceVolume source) {
     this.source = source;
@@ -50,33 +50,33 @@ final class VolumeModel {
   }
 
   /** Reported gids, with the operation that made each of them. */
-  TreeMap<Long, String> notified() {
-    return notified;
+  TreeMap<Long, String> reportedGids() {
+    return reportedGids;
   }
 
   /** Gids whose deletion was allowed. */
-  Set<Long> mayGo() {
-    return mayGo;
+  Set<Long> deletableGids() {
+    return deletableGids;
   }
 
   /** Operations that clear the volume and may still be running. */
-  Set<String> clears() {
-    return clears;
+  Set<String> pendingClears() {
+    return pendingClears;
   }
 
   /** Gids with flipped bits on disk. */
-  Set<Long> rotten() {
-    return rotten.keySet();
+  Set<Long> corruptedGids() {
+    return corruptedGids.keySet();
   }
 
-  void rots(long gid, long nanos, boolean matters) {
-    rotten.put(gid, new Rot(nanos, matters));
+  void recordCorruption(long gid, long nanos, boolean matters) {
+    corruptedGids.put(gid, new Corruption(nanos, matters));
   }
 
   /** Whether a reader that starts at this moment must detect the damage. */
-  boolean mustBeFoundRotten(long gid, long fromNanos) {
-    Rot rot = rotten.get(gid);
-    return rot != null && rot.matters() && rot.sinceNanos() <= fromNanos;
+  boolean mustDetectCorruption(long gid, long fromNanos) {
+    Corruption corruption = corruptedGids.get(gid);
+    return corruption != null && corruption.matters() && corruption.sinceNanos() <= fromNanos;
   }
 
   /** The highest epoch that each server has accepted. */
@@ -95,15 +95,15 @@ final class VolumeModel {
   }
 
   /** Operations that a server has accepted: SERVER + " " + OPERATION. */
-  Set<String> known() {
-    return known;
+  Set<String> acceptedOperations() {
+    return acceptedOperations;
   }
 
-  Optional<Claim> claim() {
+  Optional<DurablePosition> claim() {
     return claim;
   }
 
-  void claim(Optional<Claim> next) {
+  void claim(Optional<DurablePosition> next) {
     claim = next;
   }
 }

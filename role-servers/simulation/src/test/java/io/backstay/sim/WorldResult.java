@@ -21,7 +21,7 @@ public interface WorldResult {
       Map<String, Long> own, Map<Fault, Integer> faults, Map<String, Integer> seen) {
     Map<String, Long> all = new TreeMap<>(own);
     faults.forEach((fault, times) -> all.put("fault " + fault, (long) times));
-    seen.forEach((what, times) -> all.put("seen " + what, (long) times));
+    seen.forEach((event, times) -> all.put("seen " + event, (long) times));
     return all;
   }
 }

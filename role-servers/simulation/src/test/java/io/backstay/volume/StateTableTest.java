@@ -56,13 +56,13 @@ class StateTableTest {
 
   @Test
   void exclusionIsSymmetricAndEveryReservingOperationExcludesItself() {
-    for (OperationKind one : OperationKind.values()) {
+    for (OperationKind kind : OperationKind.values()) {
       for (OperationKind other : OperationKind.values()) {
-        assertThat(ConcurrencyRules.canRunConcurrently(one, other))
-            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, one));
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, other))
+            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, kind));
       }
-      if (ConcurrencyRules.needsReservation(one))
-        assertThat(ConcurrencyRules.canRunConcurrently(one, one)).isFalse();
+      if (ConcurrencyRules.needsReservation(kind))
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, kind)).isFalse();
     }
   }
 }

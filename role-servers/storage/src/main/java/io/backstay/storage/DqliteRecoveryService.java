@@ -37,7 +37,7 @@ record DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals ap
               .attempted("recover a dqlite node")
               .next("to find the ID: backstay run list --open"));
     }
-    if (command instanceof DqliteCommand.QuarantineDqlite aside) requireApproved(aside);
+    if (command instanceof DqliteCommand.QuarantineDqlite quarantine) requireApproved(quarantine);
     try {
       return new DqliteCommandHandler(WriterDetector::findWriter).handle(command);
     } catch (IOException e) {
@@ -62,7 +62,7 @@ record DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals ap
   /** The operator may have approved either the directory or a link to it (rule U2). */
   private boolean isPermitted(String path) throws IOException, InterruptedException {
     Path home = home(path);
-    return approved.anyMatch(one -> home(one).equals(home));
+    return approved.anyMatch(permitted -> home(permitted).equals(home));
   }
 
   private static Path home(String path) {
@@ -74,23 +74,23 @@ record DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals ap
   }
 
   /** Checks the grant. No other step modifies the live directory. */
-  private void requireApproved(DqliteCommand.QuarantineDqlite aside) throws BackstayException {
-    DqliteSwapPlan exchange = aside.exchange();
-    String server = exchange.nodes().get(aside.node()).server();
+  private void requireApproved(DqliteCommand.QuarantineDqlite quarantine) throws BackstayException {
+    DqliteSwapPlan exchange = quarantine.exchange();
+    String server = exchange.nodes().get(quarantine.node()).server();
     if (!server.equals(self))
       throw new BackstayException(
           ErrorInfo.of(ErrorCode.BAD_INPUT, "that directory is on another server's host")
               .found("%s instead of %s".formatted(server, self)));
-    if (aside.grant().isEmpty())
+    if (quarantine.grant().isEmpty())
       throw new BackstayException(
           ErrorInfo.of(
                   ErrorCode.GRANT_REQUIRED, "an operator must approve replacing the directories")
               .next("backstay run approve recover/" + exchange.cluster()));
     grants.verify(
-        aside.grant().get(),
+        quarantine.grant().get(),
         DqliteSwapPlan.GRANT,
         exchange.cluster(),
         exchange.grantTarget(),
-        aside.originalRunId());
+        quarantine.originalRunId());
   }
 }

@@ -53,8 +53,8 @@ record ExistingBackupCheck(ServerContext context, VolumeRecord record) {
   void requireNoPoints(RunningOperation operation, boolean isNew)
       throws BackstayException, IOException, InterruptedException {
     NewestPoints newestPoints = isNew ? queryArchives() : awaitArchives(operation);
-    for (Map.Entry<String, Point> one : newestPoints.newest().entrySet())
-      throw hasPointsError(one.getKey(), one.getValue());
+    for (Map.Entry<String, Point> entry : newestPoints.newest().entrySet())
+      throw hasPointsError(entry.getKey(), entry.getValue());
     if (!isNew && !newestPoints.unreachable().isEmpty())
       throw unknownStateError(newestPoints.unreachable(), "create %s with an empty data device");
   }
@@ -70,7 +70,7 @@ record ExistingBackupCheck(ServerContext context, VolumeRecord record) {
     NewestPoints newestPoints = awaitArchives(operation);
     Optional<String> best =
         newestPoints.newest().entrySet().stream()
-            .max(Comparator.comparingLong(one -> one.getValue().gid()))
+            .max(Comparator.comparingLong(entry -> entry.getValue().gid()))
             .map(Map.Entry::getKey);
     if (best.isPresent()) return compare(best.get());
     if (newestPoints.unreachable().isEmpty()) return Optional.empty();
@@ -147,12 +147,12 @@ record ExistingBackupCheck(ServerContext context, VolumeRecord record) {
     int missing = 0;
     try (BlockDevice data = context.devices().openReadOnly(record.device())) {
       ByteBuffer block = BufferPool.allocateAligned(LastWritesReply.BLOCK_BYTES);
-      for (LastWritesReply.Block one : last.blocks()) {
-        if (one.offset() + LastWritesReply.BLOCK_BYTES > data.sizeBytes()) continue;
-        data.read(one.offset(), block.clear());
+      for (LastWritesReply.Block written : last.blocks()) {
+        if (written.offset() + LastWritesReply.BLOCK_BYTES > data.sizeBytes()) continue;
+        data.read(written.offset(), block.clear());
         // The write is missing only if the block still has its previous content. Any other content
         // is newer.
-        if (Payload.checksumsOf(block.flip())[0] == one.before()) missing++;
+        if (Payload.checksumsOf(block.flip())[0] == written.before()) missing++;
       }
     }
     if (missing == 0) return Optional.empty();

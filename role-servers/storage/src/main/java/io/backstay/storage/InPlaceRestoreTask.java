@@ -206,7 +206,7 @@ record InPlaceRestoreTask(
     List<Point> points =
         found.points().stream()
             .filter(Point::clean)
-            .filter(one -> gid.isEmpty() || gid.get() == one.gid())
+            .filter(point -> gid.isEmpty() || gid.get() == point.gid())
             .toList();
     if (!points.isEmpty()) return points.getLast();
     throw new BackstayException(

@@ -69,10 +69,10 @@ final class LiveVolumeHasher {
       BlockDevice image = volume.liveImage();
       List<HashedRange> hashes = new ArrayList<>();
       for (long range : wanted.ranges()) {
-        HashedRange one = hashLive(image, range, sizeBytes, lease.buffer());
+        HashedRange hashedRange = hashLive(image, range, sizeBytes, lease.buffer());
         // Order matters: a concurrent comparison changes the moment before it clears sinceCut.
         boolean written = sinceCut.isWritten(range) || !moment.equals(wanted.moment().get());
-        hashes.add(new HashedRange(one.hash(), one.checksums(), written));
+        hashes.add(new HashedRange(hashedRange.hash(), hashedRange.checksums(), written));
       }
       long zeroes = unwrittenUpTo(wanted.ranges(), nextHoleEnd(image, wanted.ranges(), sizeBytes));
       String now = moment;

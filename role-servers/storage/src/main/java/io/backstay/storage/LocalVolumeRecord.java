@@ -83,7 +83,7 @@ record LocalVolumeRecord(
     if (!record.volume().equals(volume))
       throw new IOException(
           "received a record for %s instead of %s".formatted(record.volume(), volume));
-    if (record().filter(one -> one.isSucceededBy(record)).isPresent())
+    if (record().filter(volume -> volume.isSucceededBy(record)).isPresent())
       throw new BackstayException(
           ErrorInfo.of(
                   ErrorCode.WRONG_STATE,

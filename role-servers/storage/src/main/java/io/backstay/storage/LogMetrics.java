@@ -133,14 +133,14 @@ final class LogMetrics {
     gauges.forEach((gauge, value) -> gauge.register(rows(info, value), true));
     Map<String, ShippingInfo> sending = new TreeMap<>();
     info.forEach(
-        (volume, each) -> each.shipping().ifPresent(shipping -> sending.put(volume, shipping)));
+        (volume, log) -> log.shipping().ifPresent(shipping -> sending.put(volume, shipping)));
     shippingGauges.forEach((gauge, value) -> gauge.register(rows(sending, value), true));
   }
 
   private static <T> List<MultiGauge.Row<?>> rows(Map<String, T> all, ToDoubleFunction<T> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     all.forEach(
-        (volume, each) -> rows.add(MultiGauge.Row.of(Tags.of("volume", volume), each, value)));
+        (volume, source) -> rows.add(MultiGauge.Row.of(Tags.of("volume", volume), source, value)));
     return rows;
   }
 }

@@ -115,10 +115,10 @@ final class LoggedVolumeService {
     ReentrantLock lock = lock(name);
     lock.lockInterruptibly();
     try {
-      ServedVolume one = served.get(name);
-      boolean failed = one != null && one.volume().failure().isPresent();
+      ServedVolume volume = served.get(name);
+      boolean failed = volume != null && volume.volume().failure().isPresent();
       if (failed) stopFailed(name);
-      if (failed || one == null && errors.isTransient(name)) serveIfReady(name);
+      if (failed || volume == null && errors.isTransient(name)) serveIfReady(name);
     } catch (RuntimeException e) {
       LOG.error("volume {} could not be reopened", name, e);
     } finally {
@@ -342,7 +342,8 @@ final class LoggedVolumeService {
 
   /** The size as clients see it. Empty if the volume is not served. */
   Optional<Long> sizeBytes(String volume) {
-    return Optional.ofNullable(served.get(volume)).map(one -> one.volume().sizeBytes());
+    return Optional.ofNullable(served.get(volume))
+        .map(servedVolume -> servedVolume.volume().sizeBytes());
   }
 
   /** Disconnects all clients and stops the volume cleanly. */
@@ -391,20 +392,20 @@ final class LoggedVolumeService {
 
   /** Applies the settings of the volume's new record, which is already durable. */
   void applyRecord(VolumeRecord record) {
-    ServedVolume one = served.get(record.volume());
-    if (one != null) one.applyRecord(record);
+    ServedVolume volume = served.get(record.volume());
+    if (volume != null) volume.applyRecord(record);
   }
 
   /** Triggers an immediate attempt to send the volume's pending log. */
   void kick(String volume) {
-    ServedVolume one = served.get(volume);
-    if (one != null) one.sender().kick();
+    ServedVolume servedVolume = served.get(volume);
+    if (servedVolume != null) servedVolume.sender().kick();
   }
 
   /** The gid up to which the log was discarded, whether or not another server has that part. */
   Optional<Long> releasedGid(String name) {
     return Optional.ofNullable(served.get(name))
-        .flatMap(one -> one.sender().info())
+        .flatMap(volume -> volume.sender().info())
         .flatMap(Reply.ShippingInfo::releasedGid);
   }
 
@@ -412,8 +413,8 @@ final class LoggedVolumeService {
    * @throws BackstayException if the volume is not served
    */
   LoggedVolume served(String name, StorageVolumeMetadata known) throws BackstayException {
-    ServedVolume one = served.get(name);
-    if (one != null) return one.volume();
+    ServedVolume volume = served.get(name);
+    if (volume != null) return volume.volume();
     boolean plain = known.record().isPresent() && known.record().get().kind() == VolumeKind.PLAIN;
     throw new BackstayException(
         ErrorInfo.of(
@@ -445,9 +446,10 @@ final class LoggedVolumeService {
    */
   LiveVolumeHasher hasher(String volume) throws BackstayException {
     served(volume, store.get(volume));
-    ServedVolume one = served.get(volume);
-    if (one == null) throw new BackstayException(ErrorCode.STARTING, "it was just stopped");
-    return one.hasher();
+    ServedVolume servedVolume = served.get(volume);
+    if (servedVolume == null)
+      throw new BackstayException(ErrorCode.STARTING, "it was just stopped");
+    return servedVolume.hasher();
   }
 
   private List<String> clients(String volume) {
@@ -506,37 +508,37 @@ final class LoggedVolumeService {
   }
 
   Optional<Reply.LogInfo> info(String volume) {
-    return Optional.ofNullable(served.get(volume)).map(one -> info(volume, one));
+    return Optional.ofNullable(served.get(volume)).map(servedVolume -> info(volume, servedVolume));
   }
 
   Map<String, Reply.LogInfo> allInfo() {
     Map<String, Reply.LogInfo> all = new TreeMap<>();
-    served.forEach((name, one) -> all.put(name, info(name, one)));
+    served.forEach((name, volume) -> all.put(name, info(name, volume)));
     return all;
   }
 
   /** Measures how fast the logs grow. Call this every few seconds. */
   void sampleGrowth() {
     long now = context.env().nanoTime();
-    served.values().forEach(one -> one.sampleGrowth(now));
+    served.values().forEach(volume -> volume.sampleGrowth(now));
   }
 
   Optional<ReportedProblem> findProblem(String volume) {
     boolean isOpening = opening.contains(volume);
-    ServedVolume one = served.get(volume);
-    if (one == null && isOpening)
+    ServedVolume servedVolume = served.get(volume);
+    if (servedVolume == null && isOpening)
       return Optional.of(
           new ReportedProblem(
               ReportedProblem.Kind.OPENING, "it is still being opened after a restart"));
-    if (one == null) return errors.problemOf(volume);
+    if (servedVolume == null) return errors.problemOf(volume);
     Optional<ReportedProblem> gone = rescuer.findProblem(volume);
     if (gone.isPresent()) return gone;
-    LogHistory history = one.volume().history();
-    if (one.volume().failure().isPresent())
+    LogHistory history = servedVolume.volume().history();
+    if (servedVolume.volume().failure().isPresent())
       return Optional.of(
           new ReportedProblem(
               ReportedProblem.Kind.DEVICE_FAILS,
-              "writes fail: " + one.volume().failure().get().getMessage()));
+              "writes fail: " + servedVolume.volume().failure().get().getMessage()));
     if (history.rolledBack().isPresent())
       return Optional.of(
           new ReportedProblem(ReportedProblem.Kind.ROLLED_BACK, history.rolledBack().get()));
@@ -546,7 +548,7 @@ final class LoggedVolumeService {
               ReportedProblem.Kind.LOG_DISCARDED,
               "part of its log was discarded at %s, before any archive received it"
                   .formatted(history.discarded().get().time())));
-    return hasStoppedShipping(volume, one.volume())
+    return hasStoppedShipping(volume, servedVolume.volume())
         ? Optional.of(
             new ReportedProblem(
                 ReportedProblem.Kind.NOT_FOLLOWED, "no archive is receiving its log"))

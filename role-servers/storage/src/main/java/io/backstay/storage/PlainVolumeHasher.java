@@ -47,7 +47,7 @@ record PlainVolumeHasher(ServerContext context, VolumePathRegistry paths) {
         isSame
             ? hashes
             : hashes.stream()
-                .map(one -> new HashedRange(one.hash(), one.checksums(), true))
+                .map(range -> new HashedRange(range.hash(), range.checksums(), true))
                 .toList(),
         isSame ? zeroesUpTo : 0);
   }

@@ -76,12 +76,12 @@ final class SessionStarter {
     number = volume.history().session().number() + 1;
     firstGid = lastGid.orElse(-1L) + 1;
     List<String> reached = queryAll(uuid, archive, lastGid.isPresent());
-    for (String one : reached) {
-      Reply.SessionNegotiated agreed = query(one, uuid);
+    for (String candidate : reached) {
+      Reply.SessionNegotiated agreed = query(candidate, uuid);
       if (agreed.number() != number || agreed.firstGid() != firstGid)
         throw new IOException(
             "%s expects session %d from gid %d, but the others expect session %d from gid %d"
-                .formatted(one, agreed.number(), agreed.firstGid(), number, firstGid));
+                .formatted(candidate, agreed.number(), agreed.firstGid(), number, firstGid));
     }
     LogSession begun = volume.openSession(number, uuid, firstGid);
     LOG.info(
@@ -102,20 +102,20 @@ final class SessionStarter {
     List<String> reached = new ArrayList<>();
     List<String> inOrder =
         record.archives().stream()
-            .sorted(Comparator.comparing(one -> !one.equals(archive)))
+            .sorted(Comparator.comparing(candidate -> !candidate.equals(archive)))
             .toList();
-    for (String one : inOrder) {
+    for (String candidate : inOrder) {
       try {
-        Reply.SessionNegotiated agreed = query(one, uuid);
+        Reply.SessionNegotiated agreed = query(candidate, uuid);
         number = Math.max(number, agreed.number());
         firstGid = Math.max(firstGid, agreed.firstGid());
-        reached.add(one);
+        reached.add(candidate);
       } catch (UnreachableException e) {
-        if (one.equals(archive)) throw e;
-        skip(one, knowsGids);
+        if (candidate.equals(archive)) throw e;
+        skip(candidate, knowsGids);
       } catch (BackstayException e) {
-        if (one.equals(archive) || !MAY_BE_SKIPPED.contains(e.error().code())) throw e;
-        skip(one, knowsGids);
+        if (candidate.equals(archive) || !MAY_BE_SKIPPED.contains(e.error().code())) throw e;
+        skip(candidate, knowsGids);
       }
     }
     return reached;

@@ -56,7 +56,8 @@ final class StorageMaintenance {
     if (all.isEmpty()) return;
     try {
       CatalogView view = context.servers().catalog();
-      for (StorageVolumeMetadata one : all) logged.records(one.volume()).updateFromCatalog(view);
+      for (StorageVolumeMetadata volume : all)
+        logged.records(volume.volume()).updateFromCatalog(view);
     } catch (IOException e) {
       LOG.debug("cannot query the catalog for newer records: {}", e.getMessage());
     }

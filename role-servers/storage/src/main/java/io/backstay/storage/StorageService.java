@@ -251,13 +251,13 @@ public final class StorageService implements RoleService {
     Map<String, ReportedProblem> ofDisks =
         vms.problems(
             records().stream()
-                .filter(one -> list.includes(one.volume()) && isVmDisk(one))
+                .filter(record -> list.includes(record.volume()) && isVmDisk(record))
                 .toList());
     Map<String, AttachmentStatus> attached = logged.attachments().status(list::includes);
     return new Reply.Volumes(
         store.all().stream()
-            .filter(one -> list.includes(one.volume()))
-            .map(one -> info(one, ofDisks, attached))
+            .filter(volume -> list.includes(volume.volume()))
+            .map(volume -> info(volume, ofDisks, attached))
             .toList());
   }
 
@@ -281,7 +281,8 @@ public final class StorageService implements RoleService {
         restoreProblem(volume)
             .or(() -> deletionProblem(volume.volume()))
             .or(() -> Optional.ofNullable(ofDisks.get(volume.volume())))
-            .or(() -> record.filter(one -> !isVmDisk(one)).flatMap(paths::findProblem))
+            .or(() ->
+                record.filter(volumeRecord -> !isVmDisk(volumeRecord)).flatMap(paths::findProblem))
             .or(() -> logged.findProblem(volume.volume()))
             .stream()
             .toList(),

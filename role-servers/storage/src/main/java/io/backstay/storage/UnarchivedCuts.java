@@ -21,7 +21,7 @@ final class UnarchivedCuts {
     if (!cuts.isEmpty() && cuts.getLast().gid() % stride != 0) cuts.removeLast();
     while (cuts.size() >= MAX) {
       stride *= 2;
-      cuts.removeIf(one -> one.gid() % stride != 0);
+      cuts.removeIf(existing -> existing.gid() % stride != 0);
     }
     cuts.add(cut);
   }

@@ -117,10 +117,10 @@ record VolumePathRegistry(ServerContext context, LoggedVolumeService logged) {
    *     source-grew} or {@code source-too-small}
    */
   void requireSource(VolumeRecord record) throws BackstayException, IOException {
-    Optional<ErrorInfo> refusal = validateSource(record);
-    if (refusal.isPresent())
+    Optional<ErrorInfo> error = validateSource(record);
+    if (error.isPresent())
       throw new BackstayException(
-          refusal.get().attempted("use %2$s for %1$s".formatted(record.volume(), record.device())));
+          error.get().attempted("use %2$s for %1$s".formatted(record.volume(), record.device())));
   }
 
   /** Explains why the path does not refer to the volume's source. Empty if it does. */

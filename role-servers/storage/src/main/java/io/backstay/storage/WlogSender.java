@@ -113,14 +113,14 @@ final class WlogSender implements Runnable {
     Optional<SessionConflictTracker.Conflict> found = conflicts.takeConflict();
     if (found.isEmpty()) return false;
     LogSession session = found.get().session();
-    ErrorInfo why = found.get().reason();
-    if (why.code() != ErrorCode.SOURCE_OUTDATED) {
+    ErrorInfo reason = found.get().reason();
+    if (reason.code() != ErrorCode.SOURCE_OUTDATED) {
       conflicts.queryPeers(session);
       if (!resolveConflict()) endSession(session);
       return true;
     }
     try {
-      StorageRollbackDetector.recordRollback(log, session, why.found());
+      StorageRollbackDetector.recordRollback(log, session, reason.found());
     } catch (IOException e) {
       LOG.warn("volume {}: {}", volume, e.getMessage());
     }

@@ -34,7 +34,7 @@ class DqliteRecoveryServiceTest {
     approved = directory;
   }
 
-  private DqliteCommand aside(String server, Optional<SignedContent> grant) {
+  private DqliteCommand quarantineCommand(String server, Optional<SignedContent> grant) {
     var node = new DqliteSwapPlan.Node(server, directory.toString(), "10.0.0.1:8443", "state");
     return new DqliteCommand.QuarantineDqlite(
         new DqliteSwapPlan("lxd", "run1", 1, 1, List.of(node)), 0, "hash", grant);
@@ -54,9 +54,9 @@ class DqliteRecoveryServiceTest {
 
   @Test
   void nothingIsRenamedWithoutAnExactApproval() {
-    assertRefused(aside("s0", Optional.empty()), ErrorCode.GRANT_REQUIRED);
-    assertRefused(aside("s0", Optional.of(GRANT)), ErrorCode.NOT_AUTHORISED);
-    assertRefused(aside("s1", Optional.of(GRANT)), ErrorCode.BAD_INPUT);
+    assertRefused(quarantineCommand("s0", Optional.empty()), ErrorCode.GRANT_REQUIRED);
+    assertRefused(quarantineCommand("s0", Optional.of(GRANT)), ErrorCode.NOT_AUTHORISED);
+    assertRefused(quarantineCommand("s1", Optional.of(GRANT)), ErrorCode.BAD_INPUT);
   }
 
   /**

@@ -2,8 +2,8 @@ package io.backstay.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Brief;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Test;
 class LogMetricsTest {
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-  private final ManualTime time = new ManualTime(Instant.parse("2026-11-21T03:00:00Z"), 1);
+  private final ManualEnv time = new ManualEnv(Instant.parse("2026-11-21T03:00:00Z"), 1);
   private final LogMetrics meters = new LogMetrics(registry, time);
 
   private static Reply.LogInfo log(Reply.ShippingInfo shipping) {
-    return Brief.logInfo(
+    return RecordFixtures.logInfo(
         "nbd+unix:///v",
         1,
         2,

@@ -3,7 +3,7 @@ package io.backstay.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Cut;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +14,8 @@ class UnarchivedCutsTest {
   private final UnarchivedCuts cuts = new UnarchivedCuts();
 
   private void add(long gid) {
-    cuts.add(Brief.cut(1, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty()));
+    cuts.add(
+        RecordFixtures.cut(1, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty()));
   }
 
   /** Rules G1 and X1. */

@@ -182,7 +182,7 @@ final class BackupScratchFiles {
   /** Deletes files left by a cut whose process and guard were both killed. */
   private void deleteLeftovers(Path directory) throws IOException {
     try (var left = Files.newDirectoryStream(directory, stem + "*.scratch")) {
-      for (Path one : left) Files.deleteIfExists(one);
+      for (Path path : left) Files.deleteIfExists(path);
     }
   }
 
@@ -200,11 +200,13 @@ final class BackupScratchFiles {
 
   /** Bytes ahead, the limit, and then for each disk: file, largest size, reserve. */
   List<String> guardArguments() {
-    Stream<Object> each =
+    Stream<Object> diskArguments =
         parts.values().stream()
             .flatMap(diskScratch ->
                 Stream.of(diskScratch.file(), diskScratch.maxBytes(), diskScratch.reserveBytes()));
-    return Stream.concat(Stream.of(aheadBytes, limitBytes), each).map(String::valueOf).toList();
+    return Stream.concat(Stream.of(aheadBytes, limitBytes), diskArguments)
+        .map(String::valueOf)
+        .toList();
   }
 
   /**
@@ -245,9 +247,9 @@ final class BackupScratchFiles {
   /** The space that always suffices. Only data counts, because QEMU does not copy holes. */
   long neededBytes() {
     long needed = 0;
-    for (Map.Entry<String, DiskScratch> one : parts.entrySet()) {
-      long size = one.getValue().diskBytes();
-      long data = dataBytes(vm.disk(one.getKey()).orElseThrow()).orElse(size);
+    for (Map.Entry<String, DiskScratch> entry : parts.entrySet()) {
+      long size = entry.getValue().diskBytes();
+      long data = dataBytes(vm.disk(entry.getKey()).orElseThrow()).orElse(size);
       needed += Math.min(data, size) + withTables(size) - size;
     }
     return needed + Math.min(needed, AHEAD_BYTES_MAX * parts.size());

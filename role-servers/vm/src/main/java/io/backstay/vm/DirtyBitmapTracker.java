@@ -184,9 +184,9 @@ final class DirtyBitmapTracker {
    */
   private boolean isTrusted(QmpResult qmpResult, BlockNode node, String name) {
     if (!qmpResult.vm().equals(vm)) return false;
-    for (JsonNode one : qmpResult.responses().getFirst()) {
-      if (!one.path("node-name").asText().equals(node.name())) continue;
-      for (JsonNode bitmap : one.path("dirty-bitmaps"))
+    for (JsonNode job : qmpResult.responses().getFirst()) {
+      if (!job.path("node-name").asText().equals(node.name())) continue;
+      for (JsonNode bitmap : job.path("dirty-bitmaps"))
         if (bitmap.path("name").asText().equals(name))
           return bitmap.path("recording").asBoolean()
               && !bitmap.path("busy").asBoolean()
@@ -247,7 +247,7 @@ final class DirtyBitmapTracker {
 
   void release() {
     List<QemuCommand> commands = new ArrayList<>();
-    for (QemuCommand one; (one = unneeded.poll()) != null; ) commands.add(one);
+    for (QemuCommand command; (command = unneeded.poll()) != null; ) commands.add(command);
     try {
       qemu(commands.toArray(QemuCommand[]::new));
     } catch (IOException e) {

@@ -121,12 +121,12 @@ public final class Hypervisor implements VmHost {
       VmSettingsStore.VmSettings all = settings.get();
       List<MultiGauge.Row<?>> failures = new ArrayList<>();
       List<MultiGauge.Row<?>> times = new ArrayList<>();
-      for (VmVolumes machine : VmVolumes.groupByPrefix(own.get()).values()) {
-        Tags vm = Tags.of("vm", machine.prefix());
-        var shortage = Optional.ofNullable(all.shortages().get(machine.uuid()));
+      for (VmVolumes vmVolumes : VmVolumes.groupByPrefix(own.get()).values()) {
+        Tags vm = Tags.of("vm", vmVolumes.prefix());
+        var shortage = Optional.ofNullable(all.shortages().get(vmVolumes.uuid()));
         failures.add(
             MultiGauge.Row.of(vm, shortage.map(VmInfo.ScratchShortage::failures).orElse(0)));
-        Optional.ofNullable(all.rehearsals().get(machine.prefix()))
+        Optional.ofNullable(all.rehearsals().get(vmVolumes.prefix()))
             .ifPresent(last ->
                 times.add(
                     MultiGauge.Row.of(
@@ -186,7 +186,7 @@ public final class Hypervisor implements VmHost {
     updateChoices(coverage, VmVolumes.groupByPrefix(records).values());
     List<String> detached =
         coverage.problems(own.get()).entrySet().stream()
-            .filter(one -> one.getValue().kind() == ReportedProblem.Kind.DETACHED)
+            .filter(entry -> entry.getValue().kind() == ReportedProblem.Kind.DETACHED)
             .map(Map.Entry::getKey)
             .toList();
     return new Reply.Vms(
@@ -213,7 +213,8 @@ public final class Hypervisor implements VmHost {
       VmCoverageResolver now = new VmCoverageResolver(self.name(), coverage.present(), all);
       for (VmInventory.VmEntry vmEntry : now.present()) {
         Optional<VmVolumes> volumes =
-            now.volumesOf(vmEntry.vm(), known).filter(one -> one.storage().equals(self.name()));
+            now.volumesOf(vmEntry.vm(), known)
+                .filter(vmVolumes -> vmVolumes.storage().equals(self.name()));
         if (volumes.isPresent())
           now.choice(vmEntry.vm(), volumes)
               .ifPresent(

@@ -89,7 +89,7 @@ public final class Libvirt {
     List<String> output =
         runBatch(
             disks.stream()
-                .map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target()))
+                .map(disk -> "domblkinfo %s %s".formatted(disk.uuid(), disk.target()))
                 .toList(),
             timeout);
     Map<VmDisk, Long> sizes = new HashMap<>();

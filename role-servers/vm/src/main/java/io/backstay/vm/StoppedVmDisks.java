@@ -149,8 +149,8 @@ final class StoppedVmDisks implements FrozenDiskSet {
     // Check the files before asking libvirt. In the other order, the VM could start between the two
     // checks, and its writes would look like those of another process.
     List<String> written = new ArrayList<>();
-    for (Map.Entry<String, ChangeStamp> one : before.entrySet())
-      if (!files.changeStamp(one.getKey()).equals(one.getValue())) written.add(one.getKey());
+    for (Map.Entry<String, ChangeStamp> entry : before.entrySet())
+      if (!files.changeStamp(entry.getKey()).equals(entry.getValue())) written.add(entry.getKey());
     if (!libvirt.findVm(vm.uuid()).equals(Optional.of(vm)))
       throw new IOException("VM %s was started or changed in the meantime".formatted(vm.name()));
     if (!written.isEmpty())

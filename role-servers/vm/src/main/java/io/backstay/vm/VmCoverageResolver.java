@@ -86,7 +86,7 @@ record VmCoverageResolver(
         // one was excluded, that choice is ignored, because the two VMs may be unrelated.
         .or(() ->
             volumes
-                .flatMap(one -> settings.choice(one.uuid()))
+                .flatMap(vmVolumes -> settings.choice(vmVolumes.uuid()))
                 .filter(VmSettingsStore.BackupSelection::included))
         .or(() ->
             settings
@@ -126,14 +126,15 @@ record VmCoverageResolver(
         vm.uuid(),
         vm.isRunning(),
         choice
-            .map(one -> one.included() ? VmInfo.Coverage.INCLUDED : VmInfo.Coverage.EXCLUDED)
+            .map(selection ->
+                selection.included() ? VmInfo.Coverage.INCLUDED : VmInfo.Coverage.EXCLUDED)
             .orElse(VmInfo.Coverage.UNDECIDED),
         prefix,
         choice.map(VmSettingsStore.BackupSelection::archives).orElse(List.of()),
         disks,
         vmEntry.stateFiles().descriptions(),
         Stream.concat(vmEntry.stateFiles().omissions().stream(), failures(vm))
-            .filter(one -> !excluded.contains(one.part()))
+            .filter(device -> !excluded.contains(device.part()))
             .toList(),
         Optional.ofNullable(settings.shortages().get(vm.uuid())),
         Optional.ofNullable(settings.rehearsals().get(prefix)));
@@ -172,8 +173,9 @@ record VmCoverageResolver(
   private Optional<ReportedProblem> problem(VmDisk disk, Optional<String> current) {
     String uuid = current.orElse(disk.uuid());
     Optional<VmSettingsStore.BackupSelection> choice = settings.choice(uuid);
-    if (choice.filter(one -> !one.included() || one.excluded().contains(disk.target())).isPresent())
-      return detachedProblem("an operator has excluded it");
+    if (choice
+        .filter(selection -> !selection.included() || selection.excluded().contains(disk.target()))
+        .isPresent()) return detachedProblem("an operator has excluded it");
     if (current.isEmpty() && choice.isPresent())
       return detachedProblem("its VM has moved to another host");
     Optional<VirtualMachine> vm = find(uuid).map(VmInventory.VmEntry::vm).or(() -> successor(uuid));

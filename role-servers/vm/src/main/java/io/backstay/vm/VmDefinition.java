@@ -161,8 +161,8 @@ record VmDefinition(String xml) {
         remove(element, "log");
         remove(element, "source");
       }
-    for (String one : ORIGINALS)
-      for (Element element : VirtualMachine.elements(domain, one))
+    for (String tag : ORIGINALS)
+      for (Element element : VirtualMachine.elements(domain, tag))
         element.getParentNode().removeChild(element);
     for (Element entry : VirtualMachine.elements(domain, "entry"))
       if (entry.getAttribute("name").equals("uuid")) entry.getParentNode().removeChild(entry);

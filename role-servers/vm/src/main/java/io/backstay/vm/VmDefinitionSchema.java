@@ -55,7 +55,7 @@ final class VmDefinitionSchema {
           """);
 
   /** Any device may have these children. */
-  private static final Set<String> DEVICE_PARTS = Set.of("address", "alias", "acpi", "target");
+  private static final Set<String> DEVICE_CHILDREN = Set.of("address", "alias", "acpi", "target");
 
   /** Everything in these elements only describes or limits the guest's virtual hardware. */
   private static final Set<String> GUEST_ONLY =
@@ -156,7 +156,7 @@ final class VmDefinitionSchema {
     for (Node above = parent; above != null; above = above.getParentNode())
       if (GUEST_ONLY.contains(above.getNodeName())) return true;
     boolean isInDevice = parent.getParentNode().getNodeName().equals("devices");
-    return isInDevice && DEVICE_PARTS.contains(element.getTagName())
+    return isInDevice && DEVICE_CHILDREN.contains(element.getTagName())
         || KNOWN_CHILDREN
             .getOrDefault(parent.getNodeName(), Set.of())
             .contains(element.getTagName());

@@ -222,9 +222,9 @@ final class VmHostRequirements {
 
   private Optional<String> missingMachineType(Libvirt libvirt) throws IOException {
     Optional<Element> os = VirtualMachine.firstChild(domain, "os");
-    Optional<String> machine =
+    Optional<String> machineType =
         VirtualMachine.attribute(
-            os.flatMap(one -> VirtualMachine.firstChild(one, "type")), "machine");
+            os.flatMap(element -> VirtualMachine.firstChild(element, "type")), "machine");
     // libvirt runs the emulator to answer, so an unusual one is not asked before its approval.
     Optional<String> emulator =
         VirtualMachine.elements(domain, "emulator").stream()
@@ -232,13 +232,13 @@ final class VmHostRequirements {
             .filter(path -> EMULATOR.matcher(path).matches() && Files.exists(Path.of(path)))
             .findFirst();
     String type = domain.getAttribute("type");
-    if (machine.isEmpty()
+    if (machineType.isEmpty()
         || emulator.isEmpty()
-        || libvirt.supportsMachineType(type, emulator.get(), machine.get()))
+        || libvirt.supportsMachineType(type, emulator.get(), machineType.get()))
       return Optional.empty();
     return Optional.of(
         "the machine type %s with domain type '%s' (see 'virsh domcapabilities')"
-            .formatted(machine.get(), type));
+            .formatted(machineType.get(), type));
   }
 
   /** The guest's memory. libvirt always writes it in KiB. */

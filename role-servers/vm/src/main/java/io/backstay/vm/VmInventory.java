@@ -118,7 +118,7 @@ final class VmInventory {
   List<VmEntry> listFresh() throws IOException {
     long asked = env.nanoTime();
     try (var _ = listing.acquire()) {
-      if (newest.filter(one -> one.beganNanos() - asked > 0).isEmpty())
+      if (newest.filter(listing -> listing.beganNanos() - asked > 0).isEmpty())
         newest = Optional.of(new FreshListing(env.nanoTime(), list(_ -> true)));
       return newest.get().vms();
     }
@@ -146,12 +146,12 @@ final class VmInventory {
     // One call for all VMs, and none if no disk has an iothread.
     boolean hasIoThreads =
         all.keySet().stream()
-            .flatMap(one -> one.disks().stream())
+            .flatMap(machine -> machine.disks().stream())
             .anyMatch(VirtualMachine.Disk::hasIoThread);
     int version = hasIoThreads ? libvirt.qemuVersion() : 0;
     List<VmEntry> vms = new ArrayList<>();
-    for (Map.Entry<VirtualMachine, VmDefinition> one : all.entrySet())
-      vms.add(inspect(one.getKey(), one.getValue(), sizes, version));
+    for (Map.Entry<VirtualMachine, VmDefinition> entry : all.entrySet())
+      vms.add(inspect(entry.getKey(), entry.getValue(), sizes, version));
     vms.sort(Comparator.comparing(vmEntry -> vmEntry.vm().name()));
     long now = env.nanoTime();
     last =

@@ -178,18 +178,18 @@ record VmRestorePlanner(
                 needsConfirmation ? CONFIRMATION_MAX : OBJECTION_MAX);
     String attempted = "restore %s with its own identity".formatted(volumes.prefix());
     Set<String> warnings = new TreeSet<>();
-    for (Map.Entry<String, Reply.Vms> one : replies.entrySet()) {
-      Optional<VmInfo> twin = one.getValue().find(volumes.uuid());
-      if (twin.isEmpty()) continue;
-      String there = view.hostOf(one.getKey());
-      if (twin.get().running())
+    for (Map.Entry<String, Reply.Vms> entry : replies.entrySet()) {
+      Optional<VmInfo> sameUuidVm = entry.getValue().find(volumes.uuid());
+      if (sameUuidVm.isEmpty()) continue;
+      String there = view.hostOf(entry.getKey());
+      if (sameUuidVm.get().running())
         throw new BackstayException(
             ErrorInfo.of(ErrorCode.IN_USE, "the virtual machine is still running on " + there)
                 .attempted(attempted)
                 .next("shut it down there, or make a copy with --as NAME"));
       warnings.add(
           "the VM is still defined on %s, and must not start there. Run on that host: virsh undefine %s --keep-nvram"
-              .formatted(there, twin.get().name()));
+              .formatted(there, sameUuidVm.get().name()));
     }
     Optional<Reply.Vms> own = Optional.ofNullable(replies.get(volumes.storage()));
     if (!needsConfirmation || own.filter(all -> all.error().isEmpty()).isPresent())

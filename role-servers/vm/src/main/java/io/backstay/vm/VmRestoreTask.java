@@ -270,12 +270,12 @@ final class VmRestoreTask {
     if (Files.exists(directory) && !Files.exists(formerTpm(directory, job)))
       Files.move(directory, formerTpm(directory, job));
     deleteTree(directory);
-    for (Map.Entry<String, byte[]> one : state.entrySet()) {
-      Path file = directory.resolve(one.getKey());
+    for (Map.Entry<String, byte[]> entry : state.entrySet()) {
+      Path file = directory.resolve(entry.getKey());
       Files.createDirectories(
           file.getParent(),
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx--x--x")));
-      AtomicFiles.replace(file, one.getValue());
+      AtomicFiles.replace(file, entry.getValue());
     }
     sync(directory);
     sync(directory.getParent());
@@ -358,10 +358,10 @@ final class VmRestoreTask {
   }
 
   private void stopServing() {
-    for (DiskExport one : served.values()) {
-      one.listener().close();
-      restores.nbdServer().remove(one.disk().name());
-      one.disk().close();
+    for (DiskExport export : served.values()) {
+      export.listener().close();
+      restores.nbdServer().remove(export.disk().name());
+      export.disk().close();
     }
     served.clear();
   }
@@ -407,12 +407,12 @@ final class VmRestoreTask {
    */
   private boolean verify(VmRestorePreview.Disk disk) throws IOException {
     Path file = Path.of(disk.path());
-    Optional<VirtualMachine> machine = libvirt.findVm(job.uuid());
+    Optional<VirtualMachine> definedVm = libvirt.findVm(job.uuid());
     Optional<VirtualMachine.Disk> attached =
-        machine
+        definedVm
             .flatMap(vm -> vm.disk(disk.target()))
             .filter(used -> used.source().equals(Optional.of(disk.path())));
-    boolean isRunning = machine.filter(VirtualMachine::isRunning).isPresent();
+    boolean isRunning = definedVm.filter(VirtualMachine::isRunning).isPresent();
     if (attached.isPresent() && isRunning) libvirt.flush(job.uuid(), attached.get());
     if (Files.exists(file)
         && new OverlayCheck(libvirt, file).isComplete(served.get(disk.target()).disk())) {
@@ -421,13 +421,13 @@ final class VmRestoreTask {
       return true;
     }
     // QEMU may have been killed or restarted during the check.
-    if (!libvirt.findVm(job.uuid()).equals(machine)) return false;
+    if (!libvirt.findVm(job.uuid()).equals(definedVm)) return false;
     if (attached.isEmpty() || isRunning || !Files.exists(file)) failIncomplete(disk);
     else {
       VmDefinition stored = libvirt.persistentDefinition(job.uuid());
       libvirt.define(
           stored.withDisks(
-              machine.get().name(),
+              definedVm.get().name(),
               Map.of(disk.target(), job.restoredDisk(disk)),
               Optional.of(stored)));
     }
@@ -509,7 +509,7 @@ final class VmRestoreTask {
   /** Why there is no progress. */
   Optional<String> waitReason() {
     return served.values().stream()
-        .flatMap(one -> one.disk().lastError().stream())
+        .flatMap(export -> export.disk().lastError().stream())
         .findFirst()
         .or(() -> error);
   }

@@ -53,12 +53,14 @@ record VmStateFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omission
 
   private void addNvram(Element domain, Libvirt.StateDirectories stateDirectories) {
     Optional<Element> os = VirtualMachine.firstChild(domain, "os");
-    Optional<Element> nvram = os.flatMap(one -> VirtualMachine.firstChild(one, "nvram"));
+    Optional<Element> nvram = os.flatMap(element -> VirtualMachine.firstChild(element, "nvram"));
     Optional<Path> file =
         VirtualMachine.attribute(
-                nvram.flatMap(one -> VirtualMachine.firstChild(one, "source")), "file")
+                nvram.flatMap(element -> VirtualMachine.firstChild(element, "source")), "file")
             .or(() ->
-                nvram.map(one -> one.getTextContent().strip()).filter(text -> !text.isEmpty()))
+                nvram
+                    .map(element -> element.getTextContent().strip())
+                    .filter(text -> !text.isEmpty()))
             .map(Path::of);
     boolean isAutomatic = VirtualMachine.attribute(os, "firmware").equals(Optional.of("efi"));
     if (nvram.isEmpty() && (!isAutomatic || isRunning(domain))) return;
@@ -149,8 +151,8 @@ record VmStateFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omission
     List<Element> found =
         VirtualMachine.firstChild(domain, "devices").stream()
             .flatMap(devices -> VirtualMachine.elements(devices, device).stream())
-            .filter(one ->
-                !device.equals("memory") || one.getAttribute("model").matches("nvdimm|.*pmem"))
+            .filter(element ->
+                !device.equals("memory") || element.getAttribute("model").matches("nvdimm|.*pmem"))
             .toList();
     for (int i = 0; i < found.size(); i++) omit(device + i, words);
   }

@@ -80,7 +80,7 @@ class VmDefinitionTest {
 
   /** The VM gets its previous disks back in the same way. */
   @Test
-  void theOriginalWithRestoredDisksIsTheSameMachine() throws Exception {
+  void theOriginalWithRestoredDisksIsTheSameVm() throws Exception {
     Path disk = Path.of("/srv/new/web-vda.img");
     VmDefinition restored =
         new VmDefinition(XML)
@@ -114,7 +114,7 @@ class VmDefinitionTest {
   }
 
   @Test
-  void aMachineThatNoLongerExistsGetsOnlyRestoredDisks() throws Exception {
+  void aVmThatNoLongerExistsGetsOnlyRestoredDisks() throws Exception {
     VmDefinition restored = new VmDefinition(XML).withDisks("web", RESTORED, Optional.empty());
 
     assertThat(VirtualMachine.parse(restored.xml()).disks())
@@ -123,7 +123,7 @@ class VmDefinitionTest {
   }
 
   @Test
-  void theBackupHasTheDisksOfTheRunningMachine() throws Exception {
+  void theBackupHasTheDisksOfTheRunningVm() throws Exception {
     VmDefinition running = new VmDefinition(XML.replace("'vdb'", "'vdc'"));
 
     VmDefinition stored = new VmDefinition(XML).withTargetsOf(running);
@@ -142,7 +142,7 @@ class VmDefinitionTest {
   }
 
   @Test
-  void anEncryptedBackingFileCannotBeReadWhileTheMachineIsOff() throws Exception {
+  void anEncryptedBackingFileCannotBeReadWhileTheVmIsOff() throws Exception {
     String luks = "<encryption format='luks'><secret type='passphrase' uuid='1'/></encryption>";
     VirtualMachine vm =
         VirtualMachine.parse(

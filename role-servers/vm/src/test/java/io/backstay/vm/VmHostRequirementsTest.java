@@ -78,7 +78,7 @@ class VmHostRequirementsTest {
         .allMatch(VmHostRequirements::isShareable);
     assertThat(resources("<memory model='nvdimm'><source><path>/pmem</path></source></memory>"))
         .singleElement()
-        .matches(one -> !VmHostRequirements.isShareable(one));
+        .matches(resource -> !VmHostRequirements.isShareable(resource));
   }
 
   @Test

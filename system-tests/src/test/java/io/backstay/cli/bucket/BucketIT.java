@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.bucket.LiveStore;
+import io.backstay.bucket.LocalS3Server;
 import io.backstay.cli.LiveGroup;
 import io.backstay.cli.harness.WorkloadVolume;
 import io.backstay.device.ProgramRunner;
@@ -60,7 +60,7 @@ class BucketIT {
   private final Map<Long, Path> points = new TreeMap<>();
 
   private Path directory;
-  private LiveStore store;
+  private LocalS3Server store;
   private BucketAddress address;
   private LiveGroup group;
   private Path source;
@@ -70,11 +70,11 @@ class BucketIT {
   void start(@TempDir Path temporary) throws Exception {
     Prerequisites.requireTemporal();
     directory = temporary;
-    store = LiveStore.seaweed(directory.resolve("store"));
-    address = store.lockedBucket("backups");
-    keys("keys", LiveStore.KEYS.secretKey());
+    store = LocalS3Server.startSeaweed(directory.resolve("store"));
+    address = store.createLockedBucket("backups");
+    keys("keys", LocalS3Server.KEYS.secretKey());
     Files.writeString(directory.resolve("passphrase"), "walnut orbit candle fjord");
-    group = LiveGroup.launched(directory.resolve("group"));
+    group = LiveGroup.create(directory.resolve("group"));
     source = directory.resolve("vol0.img");
     write(100L * MIB, new byte[512]);
     write(0, noise(40 * MIB));
@@ -95,7 +95,7 @@ class BucketIT {
     return Files.writeString(
         directory.resolve(name),
         "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
-            .formatted(LiveStore.KEYS.accessKey(), secret));
+            .formatted(LocalS3Server.KEYS.accessKey(), secret));
   }
 
   private byte[] noise(int bytes) {
@@ -117,7 +117,7 @@ class BucketIT {
   }
 
   /** Adds the options that reach the store, unless the command line has them already. */
-  private LiveGroup.Ran withStore(String... line) {
+  private LiveGroup.CommandResult withStore(String... line) {
     List<String> all = new ArrayList<>(List.of(line));
     Map.of(
             "--endpoint", address.endpoint().orElseThrow(),
@@ -129,9 +129,12 @@ class BucketIT {
     return group.backstay(all.toArray(String[]::new));
   }
 
-  private static void assertRefused(LiveGroup.Ran ran, String code, String words) {
-    assertThat(ran.error().path("code").asText()).as(ran.toString()).isEqualTo(code);
-    assertThat(ran.error().toString()).contains(words);
+  private static void assertRefused(
+      LiveGroup.CommandResult commandResult, String code, String words) {
+    assertThat(commandResult.error().path("code").asText())
+        .as(commandResult.toString())
+        .isEqualTo(code);
+    assertThat(commandResult.error().toString()).contains(words);
   }
 
   private List<String> findings() {
@@ -141,7 +144,7 @@ class BucketIT {
   private long upload(String volume, String bucket) {
     return group
         .backstay("replicate", volume, "--to", bucket)
-        .fitting("replicate")
+        .successJson("replicate")
         .required("bytesSent")
         .asLong();
   }
@@ -152,7 +155,7 @@ class BucketIT {
         new ArrayList<>(
             List.of("bucket", "restore", url, "vol0", "--gid", "" + gid, "--to", file.toString()));
     line.addAll(List.of(more));
-    withStore(line.toArray(String[]::new)).fitting("bucket-restore");
+    withStore(line.toArray(String[]::new)).successJson("bucket-restore");
     assertThat(Files.mismatch(file, points.get(gid))).isEqualTo(-1);
     Files.delete(file);
   }
@@ -179,10 +182,10 @@ class BucketIT {
         "is unreachable");
     assertRefused(
         withStore("bucket", "add", "a0", address.url()), "already-exists", "a server is named a0");
-    assertThat(group.backstay("bucket", "status").fitting("bucket-status")).isEmpty();
+    assertThat(group.backstay("bucket", "status").successJson("bucket-status")).isEmpty();
     assertThat(
             withStore("bucket", "add", "cloud", address.url(), "--lock", "30d")
-                .fitting("bucket-add")
+                .successJson("bucket-add")
                 .path("writable")
                 .asBoolean())
         .isTrue();
@@ -206,7 +209,7 @@ class BucketIT {
         "a first piece", () -> !versions("site/pieces/").isEmpty() || !running.process().isAlive());
     group.kill("a0");
     group.kill("w0");
-    running.await().fitting("replicate");
+    running.await().successJson("replicate");
     assertThat(versions("site/records/")).hasSize(1);
     assertStandaloneRestore(address.url(), 0);
   }
@@ -233,9 +236,9 @@ class BucketIT {
     }
     assertThat(upload("vol0", "cloud")).isZero();
     JsonNode listed =
-        group.backstay("point", "list", "vol0", "--archive", "cloud").fitting("point-list");
+        group.backstay("point", "list", "vol0", "--archive", "cloud").successJson("point-list");
     assertThat(listed.findValues("lockedUntil")).hasSize(3);
-    group.backstay("verify", "vol0", "--archive", "cloud", "--gid", "1").fitting("verify");
+    group.backstay("verify", "vol0", "--archive", "cloud", "--gid", "1").successJson("verify");
     assertThat(
             group
                 .runChecked("drill", "restore", "--volume", "vol0", "--archive", "cloud")
@@ -259,7 +262,7 @@ class BucketIT {
       upload("log0", "cloud");
       Path file = directory.resolve("log0.img");
       withStore("bucket", "restore", address.url(), "log0", "--to", file.toString())
-          .fitting("bucket-restore");
+          .successJson("bucket-restore");
       try (InputStream image = Files.newInputStream(file)) {
         assertThat(logged.writer().findDifference(image)).isEmpty();
       }
@@ -282,7 +285,7 @@ class BucketIT {
     }
     group.runChecked("run", "wait", "replicate/vol0/cloud");
     upload("vol0", "cloud");
-    group.backstay("bucket", "check", "cloud").fitting("bucket-check");
+    group.backstay("bucket", "check", "cloud").successJson("bucket-check");
     assertThat(findings()).isEmpty();
   }
 
@@ -290,7 +293,7 @@ class BucketIT {
   @Order(6)
   void aDirectoryIsABucketWithItsOwnPolicyAndADamagedCopyIsRenewed() throws Exception {
     Path usb = Files.createDirectory(directory.resolve("usb"));
-    withStore("bucket", "add", "usb", usb.toString()).fitting("bucket-add");
+    withStore("bucket", "add", "usb", usb.toString()).successJson("bucket-add");
     upload("vol0", "usb");
     group.runChecked("retention", "set", "vol0", "--archive", "usb", "--keep-last", "1");
     Path piece;
@@ -327,7 +330,7 @@ class BucketIT {
     Files.move(usb, directory.resolve("unplugged"));
     assertRefused(
         group.backstay("replicate", "vol0", "--to", "usb"), "not-found", "does not exist");
-    group.backstay("bucket", "remove", "usb").fitting("bucket-remove");
+    group.backstay("bucket", "remove", "usb").successJson("bucket-remove");
     assertStandaloneRestore(
         directory.resolve("unplugged").toString(), Collections.max(points.keySet()));
   }
@@ -352,31 +355,32 @@ class BucketIT {
       byte[] content =
           store
               .client()
-              .getObjectAsBytes(one -> one.bucket("backups").key(object.key()))
+              .getObjectAsBytes(builder -> builder.bucket("backups").key(object.key()))
               .asByteArray();
       assertThat(object.key() + new String(content, StandardCharsets.ISO_8859_1))
-          .doesNotContain("confidential", "vol0", LiveStore.KEYS.secretKey());
+          .doesNotContain("confidential", "vol0", LocalS3Server.KEYS.secretKey());
     }
     List<String> holders = new ArrayList<>();
     try (Stream<Path> files = Files.walk(group.directory())) {
       for (Path file :
           files
               .filter(Files::isRegularFile)
-              .filter(one -> one.toFile().length() < 64 * MIB)
+              .filter(path -> path.toFile().length() < 64 * MIB)
               .toList()) {
         String text = readIfThere(file);
-        if (text.contains(LiveStore.KEYS.secretKey()) || text.contains(LiveStore.KEYS.accessKey()))
+        if (text.contains(LocalS3Server.KEYS.secretKey())
+            || text.contains(LocalS3Server.KEYS.accessKey()))
           holders.add(group.directory().relativize(file.getParent()).toString());
       }
     }
     assertThat(holders).containsExactlyInAnyOrder("operator/buckets", "servers/a0/archive/buckets");
     assertThat(
-            group.backstay("status").fitting("status").toString()
+            group.backstay("status").successJson("status").toString()
                 + group
                     .temporal("workflow", "show", "-w", "replicate/vol0/cloud", "-o", "json")
                     .out())
         .contains("cloud")
-        .doesNotContain(LiveStore.KEYS.accessKey(), LiveStore.KEYS.secretKey());
+        .doesNotContain(LocalS3Server.KEYS.accessKey(), LocalS3Server.KEYS.secretKey());
   }
 
   private static String readIfThere(Path file) throws IOException {
@@ -403,17 +407,17 @@ class BucketIT {
     for (ObjectVersion object : versions("")) {
       if (!object.key().startsWith("site/backstay-"))
         assertThatThrownBy(() ->
-                intruder.deleteObject(
-                    one -> one.bucket("backups").key(object.key()).versionId(object.versionId())))
+                intruder.deleteObject(builder ->
+                    builder.bucket("backups").key(object.key()).versionId(object.versionId())))
             .as(object.key())
             .isInstanceOf(S3Exception.class);
       intruder.putObject(
-          one -> one.bucket("backups").key(object.key()), RequestBody.fromString("pay us"));
-      intruder.deleteObject(one -> one.bucket("backups").key(object.key()));
+          builder -> builder.bucket("backups").key(object.key()), RequestBody.fromString("pay us"));
+      intruder.deleteObject(builder -> builder.bucket("backups").key(object.key()));
     }
     for (String prefix : List.of("kits", "catalogs"))
       intruder.putObject(
-          one -> one.bucket("backups").key("site/%s/x/0123456789abcdef".formatted(prefix)),
+          builder -> builder.bucket("backups").key("site/%s/x/0123456789abcdef".formatted(prefix)),
           RequestBody.fromString("pay us"));
     assertThat(group.backstay("bucket", "check", "cloud").exitCode()).isEqualTo(10);
     assertThat(findings()).containsExactly("bucket-tampered");
@@ -428,7 +432,7 @@ class BucketIT {
     group = new LiveGroup(directory.resolve("group"));
     JsonNode listed =
         withStore("bucket", "points", address.url(), "vol0", "--before", attack.toString())
-            .fitting("bucket-points");
+            .successJson("bucket-points");
     assertThat(listed.findValues("gid"))
         .extracting(JsonNode::asLong)
         .containsExactlyElementsOf(points.keySet());
@@ -439,9 +443,9 @@ class BucketIT {
   @Order(10)
   void theGroupIsRecoveredFromTheBucketAndOnlyReadsItUntilItIsResumed() throws Exception {
     int objects = versions("").size();
-    withStore("kit", "restore", address.url(), "--before", attack.toString()).fitting("kit");
+    withStore("kit", "restore", address.url(), "--before", attack.toString()).successJson("kit");
     group.up("--replace", "c0,s0,p0,a0");
-    LiveGroup.Ran recovery = group.start("recover", "run", "--yes").await();
+    LiveGroup.CommandResult recovery = group.start("recover", "run", "--yes").await();
     assertThat(recovery.err()).containsPattern("is a download of .* from cloud");
     assertThat(Files.mismatch(source, points.get(Collections.max(points.keySet()))))
         .as(recovery.toString())
@@ -457,9 +461,9 @@ class BucketIT {
         group.backstay("replicate", "vol0", "--to", "cloud"), "wrong-state", "bucket resume cloud");
     assertThat(versions("")).hasSize(objects);
 
-    group.backstay("bucket", "resume", "cloud").fitting("bucket-add");
+    group.backstay("bucket", "resume", "cloud").successJson("bucket-add");
     group.runChecked("replicate", "vol0", "--to", "cloud", "--start-at", "newest");
-    group.backstay("bucket", "check", "cloud", "--acknowledge").fitting("bucket-check");
+    group.backstay("bucket", "check", "cloud", "--acknowledge").successJson("bucket-check");
     group.runChecked("verify", "vol0", "--source");
     assertThat(findings()).isEmpty();
     String lost =
@@ -482,7 +486,7 @@ class BucketIT {
       if (newest.containsKey(disk)) Files.move(directory.resolve(disk), mountPoint);
       else
         withStore("bucket", "add", "rotated", Files.createDirectory(mountPoint).toString())
-            .fitting("bucket-add");
+            .successJson("bucket-add");
       write(random.nextInt(30) * (long) MIB, noise(4096));
       backUp("hash");
       group.runChecked("replicate", "vol0", "--to", "rotated", "--start-at", "newest");
@@ -500,7 +504,7 @@ class BucketIT {
   void aBucketContinuesAfterItWasCopiedToAnotherAddress() throws Exception {
     Path before = Files.createDirectory(directory.resolve("before"));
     Path after = directory.resolve("after");
-    withStore("bucket", "add", "moving", before.toString()).fitting("bucket-add");
+    withStore("bucket", "add", "moving", before.toString()).successJson("bucket-add");
     upload("vol0", "moving");
     assertRefused(
         withStore("bucket", "add", "moving", Files.createDirectory(after).toString()),
@@ -508,7 +512,7 @@ class BucketIT {
         "does not contain its copy");
 
     new ProgramRunner(System.getenv("PATH")).run("cp", "-r", before + "/.", after.toString());
-    withStore("bucket", "add", "moving", after.toString()).fitting("bucket-add");
+    withStore("bucket", "add", "moving", after.toString()).successJson("bucket-add");
     write(0, noise(4096));
     backUp("hash");
 

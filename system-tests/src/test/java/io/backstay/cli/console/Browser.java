@@ -98,7 +98,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** Goes to another page of the console without loading it again. */
-  void go(String fragment) {
+  void navigate(String fragment) {
     script("location.hash = arguments[0]", fragment);
   }
 
@@ -255,7 +255,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** The page if it scrolls sideways, and each card that cuts its content off instead. */
-  List<String> tooWide() {
+  List<String> overflowingElements() {
     return strings(
         """
         return [...document.querySelectorAll('html, .card')]

@@ -117,7 +117,7 @@ class ConsoleIT {
     directory = temporary;
     nginx = new Nginx(directory.resolve("nginx"));
     group =
-        LiveGroup.launched(
+        LiveGroup.create(
             directory.resolve("group"), "--gateways", "2", "--console-url", nginx.url());
     groupFile = Cbor.jsonMapper().readValue(group.layout().groupFile().toFile(), GroupFile.class);
     nginx.start(address("g0"), address("g1"));
@@ -215,7 +215,7 @@ class ConsoleIT {
   /** Opens a page as "ann", and signs in first if necessary. */
   private void show(String fragment) {
     if (!browser.texts("#who b").contains("ann")) signIn("ann");
-    browser.go(fragment);
+    browser.navigate(fragment);
   }
 
   /** Neither the oldest nor the newest, so that a default cannot hit it by accident. */
@@ -361,7 +361,7 @@ class ConsoleIT {
         .hasSameBinaryContentAs(middle().files().resolve("letters/report.bin"));
 
     try (ZipFile zip = new ZipFile(browser.download("#download-folder").toFile())) {
-      List<? extends ZipEntry> files = zip.stream().filter(one -> !one.isDirectory()).toList();
+      List<? extends ZipEntry> files = zip.stream().filter(entry -> !entry.isDirectory()).toList();
       assertThat(files)
           .map(ZipEntry::getName)
           .containsExactlyInAnyOrder(
@@ -372,7 +372,7 @@ class ConsoleIT {
     }
     assertLogged("letters/report.bin");
     // A download must not end the stream of events.
-    awaitNews();
+    awaitNextSurvey();
   }
 
   private void assertLogged(String part) {
@@ -380,7 +380,7 @@ class ConsoleIT {
         group
             .runChecked("group", "token", "list")
             .valueStream()
-            .filter(pass -> pass.path("name").asText().equals("ann"))
+            .filter(token -> token.path("name").asText().equals("ann"))
             .toList()
             .getLast()
             .path("id")
@@ -398,7 +398,7 @@ class ConsoleIT {
   }
 
   /** Waits until the page shows a later survey than it does now. */
-  private void awaitNews() {
+  private void awaitNextSurvey() {
     browser.awaitText("#live", "Live");
     List<String> before = browser.texts("#live");
     browser.await(
@@ -514,7 +514,9 @@ class ConsoleIT {
         browser.emulate(width, scheme);
         String where = "%s, %d px, %s: ".formatted(page, width, scheme);
         browser.accessibilityViolations().forEach(violation -> faults.add(where + violation));
-        browser.tooWide().forEach(element -> faults.add(where + element + " is too wide"));
+        browser
+            .overflowingElements()
+            .forEach(element -> faults.add(where + element + " is too wide"));
       }
     }
     return faults;
@@ -599,7 +601,7 @@ class ConsoleIT {
   /** Rule W2. */
   @Test
   @Order(10)
-  void revokingAPassOrSigningOutEndsTheOpenPageAndTheToken() throws Exception {
+  void revokingATokenOrSigningOutEndsTheOpenPageAndApiAccess() throws Exception {
     String revoked = signIn("carl");
     group.runChecked("group", "token", "revoke", "carl");
     browser.awaitText("#sign-in .failure", "revoked");
@@ -658,7 +660,7 @@ class ConsoleIT {
       group.kill("g0");
       assertBreaks("through g0", download);
       browser.awaitText("#content", "g0"); // Only the other gateway can have told the page.
-      awaitNews();
+      awaitNextSurvey();
       assertThat(browser.texts("#rows .state.ok")).hasSize(3);
 
       group.kill("g1");
@@ -740,7 +742,7 @@ class ConsoleIT {
     String query =
         route.parameters().stream()
             .filter(Route.Parameter::required)
-            .map(one -> one.name() + "=" + encoded(values.get(one.name())))
+            .map(parameter -> parameter.name() + "=" + encoded(values.get(parameter.name())))
             .collect(Collectors.joining("&", "?", ""));
     HttpResponse<Stream<String>> response =
         get(nginx.numericUrl(), route.path().replace("{volume}", "docs") + query, scriptToken);

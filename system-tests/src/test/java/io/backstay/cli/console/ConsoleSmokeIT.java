@@ -3,7 +3,7 @@ package io.backstay.cli.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.client.console.ConsoleClient;
-import io.backstay.gateway.Gateways;
+import io.backstay.gateway.GatewayFixture;
 import io.backstay.model.AccessToken;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,12 +26,12 @@ class ConsoleSmokeIT {
   void aBrowserSignsInLoadsEveryModuleAndShowsNoGreenWhileTheArchiveIsDown(@TempDir Path directory)
       throws Exception {
     Browser.require();
-    try (Gateways group = new Gateways(directory);
+    try (GatewayFixture group = new GatewayFixture(directory);
         Browser browser = new Browser(directory)) {
-      var pass =
+      var token =
           new ConsoleClient.TokenRequest(
               "bob", Set.of(AccessToken.Right.SEE), "*", Optional.empty());
-      String link = group.console().issueLink(pass, List.of()).value().url().split("#")[1];
+      String link = group.console().issueLink(token, List.of()).value().url().split("#")[1];
 
       browser.open("http://127.0.0.1:%d/#%s".formatted(group.gateway("g0").port(), link));
 

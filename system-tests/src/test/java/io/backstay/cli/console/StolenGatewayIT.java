@@ -66,9 +66,9 @@ class StolenGatewayIT {
   private SignedContent record;
 
   @Test
-  void aGatewayWithoutAPassCanOnlyLookAndRemovingItShutsItOut(@TempDir Path directory)
+  void aGatewayWithoutATokenCanOnlyReadStatusAndRemovingItShutsItOut(@TempDir Path directory)
       throws Exception {
-    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--gateways", "1")) {
+    try (LiveGroup group = LiveGroup.create(directory.resolve("group"), "--gateways", "1")) {
       Path disk = Files.write(directory.resolve("disk"), new byte[1 << 20]);
       group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       group.runChecked("backup", "full", "vol0");

@@ -89,10 +89,10 @@ public final class ChildRunBatch<R> {
   public void run(ForEachPlan plan) {
     progressLog.beginStep("running " + plan.description());
     Deque<ChildSpec> left = new ArrayDeque<>(plan.runs());
-    List<Promise<Void>> lanes = new ArrayList<>();
+    List<Promise<Void>> runners = new ArrayList<>();
     for (int i = 0; i < RunQueue.CONCURRENCY_DEFAULT; i++)
-      lanes.add(Async.procedure(() -> runAll(plan, left)));
-    awaitAll(lanes);
+      runners.add(Async.procedure(() -> runAll(plan, left)));
+    awaitAll(runners);
   }
 
   private void runAll(ForEachPlan plan, Deque<ChildSpec> left) {

@@ -168,7 +168,7 @@ public final class RunPayloads {
     if (type == null) return "another value";
     if (type.isEnum())
       return Arrays.stream(type.getEnumConstants())
-          .map(one -> Cbor.jsonMapper().convertValue(one, String.class))
+          .map(constant -> Cbor.jsonMapper().convertValue(constant, String.class))
           .collect(Collectors.joining(" or "));
     if (type == Boolean.class || type == boolean.class) return "true or false";
     if (type == Instant.class) return "a time such as \"2026-12-18T02:00:00Z\"";

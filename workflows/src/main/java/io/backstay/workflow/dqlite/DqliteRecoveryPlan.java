@@ -30,8 +30,8 @@ public record DqliteRecoveryPlan(Head head, String volume, List<DqliteNodeLocati
       Head head, CatalogView view, String cluster, List<NodeSpec> wanted) throws BackstayException {
     ServerResolver servers = new ServerResolver(view);
     List<DqliteNodeLocation> places = new ArrayList<>();
-    for (NodeSpec one : wanted) {
-      String node = servers.resolveHost(one.host());
+    for (NodeSpec spec : wanted) {
+      String node = servers.resolveHost(spec.host());
       ServerRecord storage =
           servers.select(
               Optional.empty(),
@@ -39,7 +39,7 @@ public record DqliteRecoveryPlan(Head head, String volume, List<DqliteNodeLocati
               server -> server.host().equals(node),
               " on node " + node);
       String host = storage.address().substring(0, storage.address().lastIndexOf(':'));
-      places.add(new DqliteNodeLocation(storage.name(), host, one.path(), one.address()));
+      places.add(new DqliteNodeLocation(storage.name(), host, spec.path(), spec.address()));
     }
     return new DqliteRecoveryPlan(head, cluster, places);
   }

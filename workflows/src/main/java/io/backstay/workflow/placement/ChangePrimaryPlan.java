@@ -54,7 +54,8 @@ public record ChangePrimaryPlan(
               "%s does not answer and may have newer points".formatted(record.primary()))
           .create("use --accept-gap to change the primary archive anyway; no point is deleted");
     if (!acceptGap
-        && gap.filter(it -> it.compareTo(PointFinder.defaultMaxGap(record)) > 0).isPresent())
+        && gap.filter(duration -> duration.compareTo(PointFinder.defaultMaxGap(record)) > 0)
+            .isPresent())
       throw errorFactory(
               record,
               to,

@@ -233,7 +233,8 @@ public record DrainPlan(
       if (shipping.proxies().contains(leaving)) {
         List<String> proxies =
             shipping.proxies().stream()
-                .flatMap(one -> one.equals(leaving) ? request.to().stream() : Stream.of(one))
+                .flatMap(proxyName ->
+                    proxyName.equals(leaving) ? request.to().stream() : Stream.of(proxyName))
                 .distinct()
                 .toList();
         if (proxies.isEmpty())

@@ -57,8 +57,9 @@ public final class DrainTargetSelector {
     Map<String, Integer> volumes = new HashMap<>();
     view.volumes()
         .values()
-        .forEach(
-            record -> serversOf(record, role).forEach(one -> volumes.merge(one, 1, Integer::sum)));
+        .forEach(record ->
+            serversOf(record, role)
+                .forEach(candidate -> volumes.merge(candidate, 1, Integer::sum)));
     Map<String, Optional<String>> targets = new TreeMap<>();
     List<VolumeRecord> records = new ArrayList<>(view.volumes().values());
     records.sort(Comparator.comparing(VolumeRecord::volume));
@@ -68,13 +69,13 @@ public final class DrainTargetSelector {
           to.or(() -> substitute(record, server, reachable))
               .or(() ->
                   others.stream()
-                      .filter(one -> !serversOf(record, role).contains(one))
+                      .filter(candidate -> !serversOf(record, role).contains(candidate))
                       // Pick an unreachable server only as a last resort; it may just be
                       // restarting.
                       .min(
-                          Comparator.comparing((String one) -> !reachable.contains(one))
-                              .thenComparing(one -> volumes.getOrDefault(one, 0))));
-      target.ifPresent(one -> volumes.merge(one, 1, Integer::sum));
+                          Comparator.comparing((String candidate) -> !reachable.contains(candidate))
+                              .thenComparing(candidate -> volumes.getOrDefault(candidate, 0))));
+      target.ifPresent(candidate -> volumes.merge(candidate, 1, Integer::sum));
       targets.put(record.volume(), target);
     }
     return targets;

@@ -20,8 +20,8 @@ public final class NewCopiesWorkflowImpl implements NewCopiesWorkflow {
             steps.progressLog(), NewCopyWorkflow.Result.class, NewCopyWorkflow.Result::copied);
     runs.run(plan.copies());
     Map<String, String> waiting = new TreeMap<>(plan.waiting());
-    for (NewCopyWorkflow.Result one : runs.results().values())
-      if (one.waiting() != null) waiting.put(one.volume(), one.waiting());
+    for (NewCopyWorkflow.Result result : runs.results().values())
+      if (result.waiting() != null) waiting.put(result.volume(), result.waiting());
     steps.progressLog().finish();
     return new Result(runs.completedVolumes(), waiting, runs.failures());
   }

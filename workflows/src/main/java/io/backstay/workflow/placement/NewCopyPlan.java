@@ -82,8 +82,10 @@ public record NewCopyPlan(
         // A logged volume may be receiving a backup on another archive.
         .filter(held ->
             atStorage.stream()
-                .noneMatch(one ->
-                    one.kind() == held.operation() && one.isRunning() && one.waiting().isEmpty()))
+                .noneMatch(report ->
+                    report.kind() == held.operation()
+                        && report.isRunning()
+                        && report.waiting().isEmpty()))
         .map(Reservation::workflowId)
         .findFirst();
   }
@@ -93,7 +95,7 @@ public record NewCopyPlan(
         server -> groupState.view().server(server).map(ServerRecord::host);
     return !groupState.up().contains(record.storage())
         && record.allArchives().stream()
-            .filter(one -> !groupState.copies().containsKey(one))
+            .filter(archive -> !groupState.copies().containsKey(archive))
             .map(host)
             .anyMatch(host.apply(record.storage())::equals);
   }

@@ -110,7 +110,7 @@ public final class NewCopyPolicy {
             .filter(
                 record -> selected.test(record.volume()) && !choice.lostArchives(record).isEmpty())
             .sorted(
-                Comparator.comparing((VolumeRecord one) -> choice.sources(one).size())
+                Comparator.comparing((VolumeRecord record) -> choice.sources(record).size())
                     .thenComparing(VolumeRecord::volume))
             .toList();
     List<Decision> needs = new ArrayList<>();
@@ -144,13 +144,16 @@ public final class NewCopyPolicy {
   public static Permission permitAfterDelay(
       List<ScheduleRecord> schedules, Map<String, Duration> silent) {
     List<ScheduleRecord> asking =
-        schedules.stream().filter(one -> !one.paused() && one.repairAfter().isPresent()).toList();
+        schedules.stream()
+            .filter(schedule -> !schedule.paused() && schedule.repairAfter().isPresent())
+            .toList();
     Function<String, Duration> silence = archive -> silent.getOrDefault(archive, Duration.ZERO);
     return (volume, lost, replaced) -> {
       Optional<Duration> delay =
           asking.stream()
-              .filter(one -> Names.selectorPattern(one.volumes()).matcher(volume).matches())
-              .flatMap(one -> one.repairAfter().stream())
+              .filter(
+                  schedule -> Names.selectorPattern(schedule.volumes()).matcher(volume).matches())
+              .flatMap(schedule -> schedule.repairAfter().stream())
               .min(Comparator.naturalOrder());
       if (delay.isEmpty())
         return Optional.of(
@@ -179,7 +182,7 @@ public final class NewCopyPolicy {
     List<String> sources = sources(record);
     List<String> unfinished =
         record.substitutes().stream()
-            .filter(one -> !lost.contains(one) && !isFinished(record, one, sources))
+            .filter(archive -> !lost.contains(archive) && !isFinished(record, archive, sources))
             .toList();
     int replaced = record.substitutes().size() - unfinished.size();
     if (lost.size() <= replaced) return new Satisfied(volume);
@@ -188,7 +191,9 @@ public final class NewCopyPolicy {
     if (withheld.isPresent()) return withheld.get();
 
     Optional<String> from =
-        sources.stream().filter(one -> usable.test(one) && !unfinished.contains(one)).findFirst();
+        sources.stream()
+            .filter(archive -> usable.test(archive) && !unfinished.contains(archive))
+            .findFirst();
     if (from.isEmpty())
       return new Deferred(
           volume,
@@ -199,13 +204,14 @@ public final class NewCopyPolicy {
     List<String> others =
         unfinished.isEmpty()
             ? groupState.copies().keySet().stream()
-                .filter(one -> !record.allArchives().contains(one))
+                .filter(archive -> !record.allArchives().contains(archive))
                 .sorted()
                 .toList()
             : unfinished;
     List<String> fitting =
         others.stream()
-            .filter(one -> usable.test(one) && hasSpace(one, bytesLeft(record, from.get(), one)))
+            .filter(archive ->
+                usable.test(archive) && hasSpace(archive, bytesLeft(record, from.get(), archive)))
             .toList();
     Optional<String> to = placement.chooseAdditional(record, sources, fitting, plannedCopies);
     if (to.isEmpty())
@@ -225,20 +231,22 @@ public final class NewCopyPolicy {
 
   private List<String> lostArchives(VolumeRecord record) {
     return record.allArchives().stream()
-        .filter(one -> !groupState.copies().containsKey(one))
+        .filter(archive -> !groupState.copies().containsKey(archive))
         .toList();
   }
 
   /** The reachable copies that have a point, best first. */
   private List<String> sources(VolumeRecord record) {
     return record.allArchives().stream()
-        .filter(one -> newest(record, one) >= 0)
+        .filter(archive -> newest(record, archive) >= 0)
         .sorted(
-            Comparator.comparing((String one) ->
-                    archiveInfo(record, one).flatMap(Reply.ArchiveVolumeInfo::damage).isPresent())
-                .thenComparing(one -> !one.equals(record.primary()))
-                .thenComparing(one -> !record.archives().contains(one))
-                .thenComparing(one -> -newest(record, one)))
+            Comparator.comparing((String archive) ->
+                    archiveInfo(record, archive)
+                        .flatMap(Reply.ArchiveVolumeInfo::damage)
+                        .isPresent())
+                .thenComparing(archive -> !archive.equals(record.primary()))
+                .thenComparing(archive -> !record.archives().contains(archive))
+                .thenComparing(archive -> -newest(record, archive)))
         .toList();
   }
 
@@ -276,7 +284,7 @@ public final class NewCopyPolicy {
     return record.streamsTo(from)
         && groupState.up().contains(record.storage())
         && record.shipping().stream()
-            .flatMap(one -> one.proxies().stream())
+            .flatMap(settings -> settings.proxies().stream())
             .anyMatch(groupState.up()::contains);
   }
 
@@ -285,7 +293,7 @@ public final class NewCopyPolicy {
     return disk != null
         && disk.freeBytes() - plannedBytes.getOrDefault(archive, 0L) - bytes
             >= disk.totalBytes() / FREE_PART_MIN
-        && disk.inodes().filter(one -> one.free() < one.total() / FREE_PART_MIN).isEmpty();
+        && disk.inodes().filter(counts -> counts.free() < counts.total() / FREE_PART_MIN).isEmpty();
   }
 
   private long bytesLeft(VolumeRecord record, String from, String to) {

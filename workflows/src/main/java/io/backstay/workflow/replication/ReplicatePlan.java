@@ -95,7 +95,7 @@ public record ReplicatePlan(
 
   /** The copy that the points come from: the bucket, or else the archive. */
   public String source() {
-    return fetch.map(one -> one.bucket().name()).orElse(archive);
+    return fetch.map(fetch -> fetch.bucket().name()).orElse(archive);
   }
 
   /**

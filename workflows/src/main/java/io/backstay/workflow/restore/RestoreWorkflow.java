@@ -97,7 +97,7 @@ public interface RestoreWorkflow {
     public static Optional<String> targetFromId(String workflowId) {
       Matcher id = ID.matcher(workflowId);
       return id.matches()
-          ? Optional.of(id.group(1)).filter(it -> !HASH.matcher(it).matches())
+          ? Optional.of(id.group(1)).filter(schedule -> !HASH.matcher(schedule).matches())
           : Optional.empty();
     }
 

@@ -23,9 +23,10 @@ public final class SharedRetentionLookup {
   public static Optional<String> findGrant(
       Collection<ScheduleRecord> schedules, VolumeRecord record, String archive) {
     return schedules.stream()
-        .filter(one -> of(one).filter(value -> value.covers(record.volume())).isPresent())
-        .filter(one -> one.with().getOrDefault("archive", record.primary()).equals(archive))
-        .map(one -> String.valueOf(one.with().get("grant")))
+        .filter(schedule -> of(schedule).filter(value -> value.covers(record.volume())).isPresent())
+        .filter(
+            schedule -> schedule.with().getOrDefault("archive", record.primary()).equals(archive))
+        .map(schedule -> String.valueOf(schedule.with().get("grant")))
         .findFirst();
   }
 

@@ -122,7 +122,7 @@ public record StandbyPlan(
       throw errorFactory(record, storage, "that server is not a standby for the volume")
           .create("backstay volume show " + record.volume());
     List<Standby> others =
-        record.standbys().stream().filter(one -> !one.storage().equals(storage)).toList();
+        record.standbys().stream().filter(standby -> !standby.storage().equals(storage)).toList();
     return new StandbyPlan(
         head, named ? record.withStandbys(others) : record, storage, existsAtStandby, true);
   }

@@ -90,7 +90,8 @@ public record SwitchTargetPlan(
     if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTarget(to);
     List<Standby> standbys =
         record.standbys().stream()
-            .map(one -> one.withSuccessor(step == Step.MARK_SUCCESSOR && one.storage().equals(to)))
+            .map(standby ->
+                standby.withSuccessor(step == Step.MARK_SUCCESSOR && standby.storage().equals(to)))
             .toList();
     return standbys.equals(record.standbys()) ? record : record.withStandbys(standbys);
   }

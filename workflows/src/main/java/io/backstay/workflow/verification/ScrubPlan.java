@@ -55,9 +55,9 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
     for (String name : ForEachPlan.matchingVolumes(view, volumes, view.volumes().keySet())) {
       VolumeRecord record = view.volumes().get(name);
       if (name.equals(volumes)) ArchiveSelector.select(view, record, archive);
-      for (String one : record.allArchives())
-        if (archive.orElse(one).equals(one))
-          copies.add(new Copy(name, one, record.allArchivesExcept(one), 0));
+      for (String candidate : record.allArchives())
+        if (archive.orElse(candidate).equals(candidate))
+          copies.add(new Copy(name, candidate, record.allArchivesExcept(candidate), 0));
     }
     return new ScrubPlan(head, volumes, copies, Set.of());
   }
@@ -92,7 +92,7 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
   public long poolBytes(String archive) {
     if (!pools.contains(archive)) return 0;
     return copies.stream()
-        .filter(one -> one.archive().equals(archive))
+        .filter(copy -> copy.archive().equals(archive))
         .mapToLong(Copy::bytes)
         .sum();
   }

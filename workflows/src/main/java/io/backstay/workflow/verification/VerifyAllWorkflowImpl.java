@@ -82,8 +82,9 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
     List<String> left = read.damage();
     for (String other : copy.others())
       if (read.healRecommended() && !left.isEmpty()) left = heal(copy, other);
-    for (String one : read.damage()) if (!left.contains(one)) healed.add(copy + ": " + one);
-    for (String one : left) damaged.add(copy + ": " + one);
+    for (String damage : read.damage())
+      if (!left.contains(damage)) healed.add(copy + ": " + damage);
+    for (String damage : left) damaged.add(copy + ": " + damage);
     if (read.lostStripes() > 0)
       damaged.add(
           "the pool of %s had too few shards for %d stripes"

@@ -186,7 +186,9 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
   /** A scheduled backup may be waiting for the lost host. It could not even be cancelled. */
   private void clearBlockingRun(Optional<Reservation> holder) {
     Optional<String> obsolete =
-        holder.filter(one -> OBSOLETE.contains(one.operation())).map(Reservation::workflowId);
+        holder
+            .filter(reservation -> OBSOLETE.contains(reservation.operation()))
+            .map(Reservation::workflowId);
     if (obsolete.isEmpty()) Workflow.sleep(MOVE_RETRY_DELAY);
     else
       steps.call(

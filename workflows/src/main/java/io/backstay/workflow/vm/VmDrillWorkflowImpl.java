@@ -36,10 +36,10 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
     return result;
   }
 
-  private static Result boot(VmSteps machine, String vm, VmRestorePreview preview) {
-    String host = machine.plan().host();
+  private static Result boot(VmSteps vmSteps, String vm, VmRestorePreview preview) {
+    String host = vmSteps.plan().host();
     VmInfo.RehearsalResult outcome =
-        machine
+        vmSteps
             .launch(preview.vm(), "waiting for the guest to boot on " + host, 0)
             .rehearsal()
             .orElseThrow(() ->

@@ -167,7 +167,7 @@ public interface AddVolumeWorkflow {
 
     public AddVolumePlan.Request toRequest() {
       Optional<HostPath> place =
-          Optional.ofNullable(device).map(it -> HostPath.parse("device", it));
+          Optional.ofNullable(device).map(text -> HostPath.parse("device", text));
       Optional<AddVolumePlan.LogRequest> wantedLog =
           kind == VolumeKind.PLAIN
               ? Optional.empty()

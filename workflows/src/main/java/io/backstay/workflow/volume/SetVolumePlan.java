@@ -238,7 +238,8 @@ public record SetVolumePlan(
     return "set %s of %s"
         .formatted(
             changes.stream()
-                .map(one -> "%s from %s to %s".formatted(one.setting(), one.from(), one.to()))
+                .map(change ->
+                    "%s from %s to %s".formatted(change.setting(), change.from(), change.to()))
                 .collect(Collectors.joining("; ")),
             volume());
   }

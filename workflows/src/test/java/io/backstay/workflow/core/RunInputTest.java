@@ -94,7 +94,7 @@ class RunInputTest {
   }
 
   @Test
-  void aRefusalHasNoStackTrace() {
+  void anExpectedErrorHasNoStackTrace() {
     Failure failure =
         RunPayloads.converter()
             .exceptionToFailure(ApplicationFailures.of(ErrorInfo.of(ErrorCode.HELD, "it is held")));

@@ -10,7 +10,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;
@@ -31,7 +31,7 @@ class ChangePrimaryPlanTest {
           .storage("s0")
           .archives(List.of("a0", "a1"))
           .primary("a0")
-          .log(Optional.of(Brief.logPlan("/own/log", 1 << 30, 1 << 26)))
+          .log(Optional.of(RecordFixtures.writeLogConfig("/own/log", 1 << 30, 1 << 26)))
           .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))))
           .build();
 
@@ -51,7 +51,7 @@ class ChangePrimaryPlanTest {
             Optional.empty(),
             Optional.empty());
     var log =
-        Brief.logInfo(
+        RecordFixtures.logInfo(
             "",
             0,
             1,
@@ -95,7 +95,8 @@ class ChangePrimaryPlanTest {
         Optional.ofNullable(log),
         Optional.empty(),
         Optional.of(
-            Brief.archiveInfo(newest, Optional.empty(), Optional.empty(), Optional.empty())));
+            RecordFixtures.archiveInfo(
+                newest, Optional.empty(), Optional.empty(), Optional.empty())));
   }
 
   @Test

@@ -11,7 +11,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskInfo;
 import io.backstay.wire.Reply;
@@ -59,7 +59,7 @@ class NewCopyPolicyTest {
   }
 
   private void free(String archive, long gibibytes) {
-    disks.put(archive, Brief.diskInfo(gibibytes * GIB, 100 * GIB, Optional.empty()));
+    disks.put(archive, RecordFixtures.diskInfo(gibibytes * GIB, 100 * GIB, Optional.empty()));
   }
 
   /**
@@ -81,7 +81,9 @@ class NewCopyPolicyTest {
             .storage("s0")
             .archives(List.of(primary))
             .primary(primary)
-            .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)).filter(_ -> isLogged))
+            .log(
+                Optional.of(RecordFixtures.writeLogConfig("/dev/l", 1 << 30, 1 << 26))
+                    .filter(_ -> isLogged))
             .shipping(Optional.of(ShippingSettings.defaults(List.of("p0"))).filter(_ -> isLogged))
             .build();
     for (String word : words(layout)) {
@@ -104,7 +106,7 @@ class NewCopyPolicyTest {
                       Point.ConsistencyProof.FROZEN))
               .filter(_ -> !word.contains("e"));
       var stored =
-          Brief.archiveInfo(
+          RecordFixtures.archiveInfo(
               newest,
               Optional.empty(),
               Optional.of(newest.isEmpty() ? 0 : 10 * GIB),
@@ -142,7 +144,7 @@ class NewCopyPolicyTest {
         servers.add(new ServerRecord(archive, Role.ARCHIVE, host, archive + ":1", "")));
     var mark = new CatalogVersion(new GroupHistory("0000000a", List.of()), 1);
     return new GroupState(
-        Brief.catalogView(mark, "g", now, servers, records, Map.of(), List.of()),
+        RecordFixtures.catalogView(mark, "g", now, servers, records, Map.of(), List.of()),
         up,
         copies,
         disks,
@@ -279,14 +281,14 @@ class NewCopyPolicyTest {
     for (int i = 0; i < CatalogView.VOLUMES_MAX; i++) volume("v" + i, VolumeKind.PLAIN, "a0 a1");
     HOSTS
         .keySet()
-        .forEach(
-            archive -> disks.put(archive, Brief.diskInfo(1L << 50, 1L << 50, Optional.empty())));
+        .forEach(archive ->
+            disks.put(archive, RecordFixtures.diskInfo(1L << 50, 1L << 50, Optional.empty())));
 
     List<String> decided = decided(infoWithout("a1"), Permission.ALWAYS);
 
     for (String archive : List.of("a3", "a4"))
       assertThat(decided)
-          .filteredOn(one -> one.endsWith(archive))
+          .filteredOn(decision -> decision.endsWith(archive))
           .hasSize(CatalogView.VOLUMES_MAX / 2);
   }
 }

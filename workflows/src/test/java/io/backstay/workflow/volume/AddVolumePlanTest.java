@@ -19,7 +19,7 @@ import io.backstay.model.WriteLogConfig;
 import io.backstay.policy.Plan;
 import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import java.time.Duration;
 import java.time.Instant;
@@ -58,7 +58,7 @@ class AddVolumePlanTest {
   }
 
   private static CatalogView group(ServerRecord... servers) {
-    return Brief.catalogView(
+    return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -317,7 +317,7 @@ class AddVolumePlanTest {
             .storage("s0")
             .archives(plain.archives())
             .primary("a0")
-            .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
+            .log(Optional.of(RecordFixtures.writeLogConfig("/dev/l", 1 << 30, 1 << 26)))
             .shipping(Optional.of(ShippingSettings.defaults(List.of("p1", "p0"))))
             .build();
     assertThat(clear(logged, "s0", "a0", "a1").servers())

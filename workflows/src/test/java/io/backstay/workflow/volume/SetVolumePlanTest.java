@@ -16,7 +16,7 @@ import io.backstay.policy.Plan;
 import io.backstay.seam.DeviceInfo;
 import io.backstay.seam.DeviceInfo.Kind;
 import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -38,7 +38,7 @@ class SetVolumePlanTest {
           .storage("s0")
           .archives(List.of("a0"))
           .primary("a0")
-          .log(Optional.of(Brief.logPlan("/log", 1 << 30, 1 << 26)))
+          .log(Optional.of(RecordFixtures.writeLogConfig("/log", 1 << 30, 1 << 26)))
           .shipping(Optional.of(ShippingSettings.defaults(List.of("p0", "p1"))))
           .build();
 
@@ -47,7 +47,7 @@ class SetVolumePlanTest {
         List.of("p0", "p1", "p2").stream()
             .map(name -> new ServerRecord(name, Role.PROXY, "n0", name + ":1", ""))
             .toList();
-    return Brief.catalogView(
+    return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -171,7 +171,7 @@ class SetVolumePlanTest {
         Optional.empty());
   }
 
-  private static ErrorCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {
+  private static ErrorCode errorCode(VolumeKind kind, SourceIdentity found, long sizeBytes) {
     try {
       throw new AssertionError(at(kind, found, sizeBytes).description());
     } catch (BackstayException e) {
@@ -187,10 +187,10 @@ class SetVolumePlanTest {
     assertThat(moved.record().device()).isEqualTo("/dev/y");
     assertThat(moved.record().version()).isEqualTo(3);
     assertThat(at(VolumeKind.PLAIN, other, 8192).record().source()).isEqualTo(other);
-    assertThat(refusal(VolumeKind.LOGGED, other, 4096)).isEqualTo(ErrorCode.SOURCE_REPLACED);
-    assertThat(refusal(VolumeKind.LOGGED, SourceIdentity.UNKNOWN, 4096))
+    assertThat(errorCode(VolumeKind.LOGGED, other, 4096)).isEqualTo(ErrorCode.SOURCE_REPLACED);
+    assertThat(errorCode(VolumeKind.LOGGED, SourceIdentity.UNKNOWN, 4096))
         .isEqualTo(ErrorCode.SOURCE_REPLACED);
-    assertThat(refusal(VolumeKind.PLAIN, other, 2048)).isEqualTo(ErrorCode.SOURCE_TOO_SMALL);
-    assertThat(refusal(VolumeKind.PLAIN, other, 0)).isEqualTo(ErrorCode.NOT_FOUND);
+    assertThat(errorCode(VolumeKind.PLAIN, other, 2048)).isEqualTo(ErrorCode.SOURCE_TOO_SMALL);
+    assertThat(errorCode(VolumeKind.PLAIN, other, 0)).isEqualTo(ErrorCode.NOT_FOUND);
   }
 }

@@ -100,10 +100,10 @@ record ArchiveUploadSource(ArchiveContext archive, String volume, String bucket)
             holder(purpose), point.gid(), archive.context().holdClock().now().plus(HOLD_DURATION));
     boolean isHeld =
         archive.store().get(volume).holds().stream()
-            .anyMatch(one ->
-                one.operation().equals(hold.operation())
-                    && one.gid() == hold.gid()
-                    && one.expiry().plus(RENEW_INTERVAL).isAfter(hold.expiry()));
+            .anyMatch(existing ->
+                existing.operation().equals(hold.operation())
+                    && existing.gid() == hold.gid()
+                    && existing.expiry().plus(RENEW_INTERVAL).isAfter(hold.expiry()));
     if (!isHeld)
       archive.store().update(volume, before -> before.withoutHold(hold.operation()).withHold(hold));
   }

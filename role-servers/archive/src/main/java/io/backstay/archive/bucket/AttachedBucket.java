@@ -88,7 +88,7 @@ final class AttachedBucket {
     this.medium = files.read(MEDIUM, String.class).orElse("");
     for (String name : files.names(SERIES))
       SeriesStore.open(files.child(name), () -> medium, env)
-          .ifPresent(one -> series.put(one.name().id(), one));
+          .ifPresent(store -> series.put(store.name().id(), store));
   }
 
   private StoreConnection connection(BucketSettings settings) {
@@ -103,7 +103,7 @@ final class AttachedBucket {
   /** Running operations keep the old connection until their next attempt. */
   void applySettings(BucketSettings settings) {
     connection = connection(settings);
-    series.values().forEach(one -> one.error = Optional.empty());
+    series.values().forEach(store -> store.error = Optional.empty());
   }
 
   BucketSettings settings() {
@@ -158,7 +158,7 @@ final class AttachedBucket {
     String writer =
         bucket().key().pseudonym(String.join(" ", state.identity, settings().history(), medium));
     try (var _ = changeLock.acquire()) {
-      if (copies.filter(one -> one.writer().equals(writer)).isEmpty())
+      if (copies.filter(uploader -> uploader.writer().equals(writer)).isEmpty())
         copies = Optional.of(new GroupFileUploader(files, writer));
       return copies.orElseThrow();
     }
@@ -218,15 +218,15 @@ final class AttachedBucket {
                 || now.settings.before().map(entry.received()::isBefore).orElse(true);
     Map<Long, List<StoredPoint>> byGid =
         now.index.list(own.volume(), isTrusted).points().stream()
-            .filter(one -> one.record().createdVersion() == volume.createdVersion().orElse(0L))
+            .filter(point -> point.record().createdVersion() == volume.createdVersion().orElse(0L))
             .collect(
                 Collectors.groupingBy(
-                    one -> one.record().point().gid(), TreeMap::new, Collectors.toList()));
+                    point -> point.record().point().gid(), TreeMap::new, Collectors.toList()));
     return byGid.values().stream()
         .map(all ->
             PointUploads.of(
                 all.stream()
-                    .filter(one -> best.contains(one.record().id()))
+                    .filter(point -> best.contains(point.record().id()))
                     .findFirst()
                     .orElse(all.getFirst()),
                 all))

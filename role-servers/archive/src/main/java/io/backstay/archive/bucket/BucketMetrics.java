@@ -69,16 +69,16 @@ public final class BucketMetrics {
     update(
         failing,
         all,
-        one ->
+        bucket ->
             Optional.of(
-                one.error().isPresent()
-                        || one.copies().stream().anyMatch(copy -> copy.error().isPresent())
+                bucket.error().isPresent()
+                        || bucket.copies().stream().anyMatch(copy -> copy.error().isPresent())
                     ? 1
                     : 0));
-    update(checked, all, one -> one.check().map(check -> check.time().getEpochSecond()));
-    update(stored, all, one -> one.check().map(BucketInfo.CheckResult::totalBytes));
-    update(requests, all, one -> Optional.of(one.usage().writes() + one.usage().reads()));
-    update(downloaded, all, one -> Optional.of(one.usage().downloadedBytes()));
+    update(checked, all, bucket -> bucket.check().map(check -> check.time().getEpochSecond()));
+    update(stored, all, bucket -> bucket.check().map(BucketInfo.CheckResult::totalBytes));
+    update(requests, all, bucket -> Optional.of(bucket.usage().writes() + bucket.usage().reads()));
+    update(downloaded, all, bucket -> Optional.of(bucket.usage().downloadedBytes()));
     updateCopies(newest, all, copy -> copy.newest().map(point -> point.time().getEpochSecond()));
     updateCopies(
         damaged, all, copy -> Optional.of(copy.damage().map(BucketInfo.Damage::points).orElse(0)));

@@ -118,7 +118,7 @@ final class BucketMonitor {
           hadFailed ? ExponentialBackoff.nextDelay(retryDelay, retryDelayMax()) : RETRY_MIN;
       // An operator asks for a check after a repair, so it also ends the reports of failed uploads.
       if (error.isEmpty() && request > served)
-        ownSeries(_ -> true).forEach(one -> one.error = Optional.empty());
+        ownSeries(_ -> true).forEach(store -> store.error = Optional.empty());
       served = request;
     }
   }
@@ -296,7 +296,7 @@ final class BucketMonitor {
     private final List<String> groupPrefixes;
     private final Set<String> volumes;
     private final Set<String> ownSeries =
-        ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
+        ownSeries(_ -> true).map(store -> store.name().id()).collect(Collectors.toSet());
 
     /** When the store received each volume's most recent point record, by volume pseudonym. */
     private final Map<String, Instant> uploaded = new HashMap<>();
@@ -331,8 +331,9 @@ final class BucketMonitor {
           entry.kind() == ObjectStore.Kind.DELETE_MARKER
               ? Optional.of(entry)
               : previous.filter(newer -> overwrites(newer, entry));
-      if (cover.filter(one -> one.received().isAfter(attached.acknowledged())).isPresent())
-        hidden++;
+      if (cover
+          .filter(overwrite -> overwrite.received().isAfter(attached.acknowledged()))
+          .isPresent()) hidden++;
       if (entry.kind() != ObjectStore.Kind.DELETE_MARKER) previous = Optional.of(entry);
     }
 
@@ -377,8 +378,8 @@ final class BucketMonitor {
   /** The volumes of this archive, without the cleared and quarantined ones. */
   private Stream<VolumeRecord> volumes() {
     return archive.store().all().stream()
-        .filter(one -> !Names.isQuarantined(one.volume()))
-        .flatMap(one -> one.record().stream());
+        .filter(volume -> !Names.isQuarantined(volume.volume()))
+        .flatMap(volume -> volume.record().stream());
   }
 
   private BucketInfo.BucketCopy info(SeriesStore series) {
@@ -389,9 +390,9 @@ final class BucketMonitor {
         summary.points(),
         summary
             .newest()
-            .map(one ->
-                PointBuilder.builder(one)
-                    .lockedUntil(attached.protectedUntil(one.lockedUntil()))
+            .map(point ->
+                PointBuilder.builder(point)
+                    .lockedUntil(attached.protectedUntil(point.lockedUntil()))
                     .build()),
         summary.neededBytes(),
         summary.expiredBytes(),

@@ -177,7 +177,7 @@ record BucketPointReader(
   private PointUploads find(long gid) throws BackstayException, IOException, InterruptedException {
     operation.step("listing the points in " + name(), 0);
     return bucket().points(record).stream()
-        .filter(one -> one.first().point().gid() == gid)
+        .filter(uploads -> uploads.first().point().gid() == gid)
         .findFirst()
         .orElseThrow(() ->
             new BackstayException(

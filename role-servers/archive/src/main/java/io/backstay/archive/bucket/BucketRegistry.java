@@ -194,7 +194,8 @@ public final class BucketRegistry {
   private void attach(BucketCommand.ConfigureBuckets use) throws IOException {
     configured = Optional.of(use);
     Map<String, BucketSettings> wanted =
-        use.buckets().stream().collect(Collectors.toMap(BucketSettings::name, one -> one));
+        use.buckets().stream()
+            .collect(Collectors.toMap(BucketSettings::name, settings -> settings));
     for (String name : List.copyOf(byName.keySet())) {
       Bytes key = byName.get(name).attached().settings().key();
       if (!wanted.containsKey(name) || !wanted.get(name).key().equals(key))
@@ -225,16 +226,19 @@ public final class BucketRegistry {
         own.isPresent() ? own.get().readUploads().chainInfos() : Map.of();
     List<Point> all = new ArrayList<>();
     for (PointUploads uploads : bucket.points(record)) {
-      StoredPoint one = uploads.first();
-      Optional<UploadGraph.ChainInfo> known = Optional.ofNullable(needs.get(one.record().id()));
+      StoredPoint point = uploads.first();
+      Optional<UploadGraph.ChainInfo> known = Optional.ofNullable(needs.get(point.record().id()));
       // A damaged point stays in the list, so that a verification can find it intact again.
       Optional<Instant> lockedUntil =
           bucket.protectedUntil(known.flatMap(UploadGraph.ChainInfo::lockedUntil));
-      all.add(PointBuilder.builder(one.point()).lockedUntil(lockedUntil).build());
+      all.add(PointBuilder.builder(point.point()).lockedUntil(lockedUntil).build());
     }
     if (list.around().isEmpty()) return list.selectPage(all, all.size());
     int next =
-        (int) all.stream().takeWhile(one -> !one.latestTime().isAfter(list.around().get())).count();
+        (int)
+            all.stream()
+                .takeWhile(point -> !point.latestTime().isAfter(list.around().get()))
+                .count();
     return new Reply.Points(
         all.subList(Math.max(0, next - 1), Math.min(all.size(), next + 1)),
         false,

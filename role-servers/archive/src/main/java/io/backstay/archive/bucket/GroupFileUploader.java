@@ -86,7 +86,8 @@ final class GroupFileUploader {
   private void update(EncryptedBucket bucket, ObjectLockPolicy locks, String kind, SourceFile file)
       throws IOException {
     Optional<UploadedFile> current =
-        Optional.ofNullable(stored.get(kind)).filter(one -> one.digest.equals(file.digest));
+        Optional.ofNullable(stored.get(kind))
+            .filter(uploadedFile -> uploadedFile.digest.equals(file.digest));
     UploadedFile next =
         current.isPresent() && exists(bucket, current.get())
             ? current.get()
@@ -146,21 +147,21 @@ final class GroupFileUploader {
    */
   void cleanUp(EncryptedBucket bucket) throws IOException {
     try (var _ = updateLock.acquire()) {
-      for (var one : stored.entrySet()) {
-        ObjectRef current = one.getValue().object;
-        if (read(bucket, one.getKey(), current)
+      for (var upload : stored.entrySet()) {
+        ObjectRef current = upload.getValue().object;
+        if (read(bucket, upload.getKey(), current)
             .map(Cbor::hash)
-            .equals(Optional.of(one.getValue().contentHash))) {
+            .equals(Optional.of(upload.getValue().contentHash))) {
           List<ObjectRef> earlier = new ArrayList<>();
           EncryptedBucket.listOwn(
               bucket.store(),
-              one.getKey() + writer + "/",
+              upload.getKey() + writer + "/",
               EncryptedBucket.RECORDS_MAX,
               entry -> earlier.add(entry.object()));
           for (ObjectRef object : earlier)
             if (!object.name().equals(current.name())) bucket.store().delete(object);
         } else {
-          saveState(one.getKey(), Optional.empty());
+          saveState(upload.getKey(), Optional.empty());
         }
       }
     }

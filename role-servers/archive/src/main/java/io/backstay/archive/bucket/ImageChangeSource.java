@@ -41,7 +41,7 @@ record ImageChangeSource(Optional<PointImage> base, PointImage image, BufferPool
 
   /** Empty where the volume has grown. */
   private Optional<PointImage> baseAt(long offset) {
-    return base.filter(one -> offset < one.sizeBytes());
+    return base.filter(image -> offset < image.sizeBytes());
   }
 
   @Override
@@ -66,7 +66,7 @@ record ImageChangeSource(Optional<PointImage> base, PointImage image, BufferPool
   private boolean isKnownSame(PointImage earlier, long offset) throws IOException {
     try {
       Optional<ImageSidecar.Entry> now =
-          image.storedChecksums(offset).filter(one -> one.dataBlocks() != 0);
+          image.storedChecksums(offset).filter(entry -> entry.dataBlocks() != 0);
       return now.isPresent()
           && now.map(ImageSidecar.Entry::sourceHash)
               .equals(earlier.storedChecksums(offset).map(ImageSidecar.Entry::sourceHash));

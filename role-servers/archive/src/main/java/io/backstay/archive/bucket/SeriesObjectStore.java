@@ -110,10 +110,10 @@ record SeriesObjectStore(
       if (!whole.with(damage).equals(before)) writer.put(whole.with(damage));
     }
     Predicate<ObjectRef> isKnown =
-        one ->
+        ref ->
             writer
                 .uploads()
-                .find(one.name().substring(name.recordPrefix().length()).split("/")[0])
+                .find(ref.name().substring(name.recordPrefix().length()).split("/")[0])
                 .isPresent();
     return new InspectionResult(unlisted, records.stream().filter(isKnown.negate()).toList());
   }
@@ -172,7 +172,7 @@ record SeriesObjectStore(
         whole.record().pieces(),
         batch ->
             batch.stream()
-                .filter(one -> suspect.equals(Optional.of(one)) || isSampled(sample))
+                .filter(ref -> suspect.equals(Optional.of(ref)) || isSampled(sample))
                 .forEach(chosen::add));
     for (ObjectRef piece : chosen) {
       try {
@@ -187,12 +187,12 @@ record SeriesObjectStore(
 
   /** Passes on the manifests and pieces of an upload, until one proves to be damaged. */
   private Optional<UploadRecord.Damage> firstDamage(
-      UploadRecord whole, EncryptedBucket.BatchConsumer<BackstayException> each)
+      UploadRecord whole, EncryptedBucket.BatchConsumer<BackstayException> consumer)
       throws BackstayException, IOException, InterruptedException {
     PointRecord.Pieces pieces = whole.record().pieces();
     try {
-      each.accept(pieces.manifests());
-      bucket.forEachBatch(pieces, each);
+      consumer.accept(pieces.manifests());
+      bucket.forEachBatch(pieces, consumer);
       return Optional.empty();
     } catch (BucketException e) {
       if (!e.isDamage()) throw e;

@@ -47,7 +47,7 @@ final class SeriesRetention {
     this.retainedIds =
         uploads.withBases(
             Stream.concat(
-                    best.stream().filter(one -> reasons.containsKey(one.point().gid())),
+                    best.stream().filter(upload -> reasons.containsKey(upload.point().gid())),
                     uploads.inState(UploadRecord.State.DRAFT).stream())
                 .map(UploadRecord::id)
                 .toList());
@@ -64,15 +64,16 @@ final class SeriesRetention {
           policy.isPresent()
               ? RetentionEvaluator.decide(policy.get(), points, _ -> false)
               : points.stream()
-                  .map(one -> RemovalDecision.of(one, List.of("no retention policy is set")))
+                  .map(point -> RemovalDecision.of(point, List.of("no retention policy is set")))
                   .toList();
-      for (RemovalDecision one : decisions)
-        if (one.isRetained()) reasons.putIfAbsent(one.gid(), explain.apply(one.reasons()));
+      for (RemovalDecision decision : decisions)
+        if (decision.isRetained())
+          reasons.putIfAbsent(decision.gid(), explain.apply(decision.reasons()));
     }
   }
 
   private List<UploadRecord> intact() {
-    return best.stream().filter(one -> chainInfos.get(one.id()).isIntact()).toList();
+    return best.stream().filter(upload -> chainInfos.get(upload.id()).isIntact()).toList();
   }
 
   /** The ids of the uploads that must stay, and must stay locked. */
@@ -86,13 +87,13 @@ final class SeriesRetention {
         uploads.withBases(
             uploads.all().stream().filter(this::isLocked).map(UploadRecord::id).toList());
     List<RemovalDecision> all = new ArrayList<>();
-    for (UploadRecord one : best) {
-      List<String> reason = reasons.get(one.point().gid());
-      if (reason == null && isLocked(one))
-        reason = List.of("locked until " + one.lockedUntil().orElseThrow());
-      if (reason == null && (retainedIds.contains(one.id()) || locked.contains(one.id())))
+    for (UploadRecord upload : best) {
+      List<String> reason = reasons.get(upload.point().gid());
+      if (reason == null && isLocked(upload))
+        reason = List.of("locked until " + upload.lockedUntil().orElseThrow());
+      if (reason == null && (retainedIds.contains(upload.id()) || locked.contains(upload.id())))
         reason = List.of("needed by a later point");
-      all.add(RemovalDecision.of(one.point(), reason == null ? List.of() : reason));
+      all.add(RemovalDecision.of(upload.point(), reason == null ? List.of() : reason));
     }
     return all;
   }
@@ -107,15 +108,15 @@ final class SeriesRetention {
         uploads.all().stream()
             .collect(
                 Collectors.partitioningBy(
-                    one -> retainedIds.contains(one.id()),
+                    upload -> retainedIds.contains(upload.id()),
                     Collectors.summingLong(UploadRecord::bytes)));
     Optional<Point> newest =
         intact.reversed().stream()
             .findFirst()
-            .map(one ->
-                PointBuilder.builder(one.point())
-                    .storedBytes(chainInfos.get(one.id()).bytes())
-                    .lockedUntil(chainInfos.get(one.id()).lockedUntil())
+            .map(upload ->
+                PointBuilder.builder(upload.point())
+                    .storedBytes(chainInfos.get(upload.id()).bytes())
+                    .lockedUntil(chainInfos.get(upload.id()).lockedUntil())
                     .build());
     return new SeriesStore.Summary(
         intact.size(), newest, bytes.get(true), bytes.get(false), damage());
@@ -125,13 +126,14 @@ final class SeriesRetention {
   private Optional<BucketInfo.Damage> damage() {
     List<UploadRecord> damaged =
         best.stream()
-            .filter(one ->
-                !chainInfos.get(one.id()).isIntact() && reasons.containsKey(one.point().gid()))
+            .filter(upload ->
+                !chainInfos.get(upload.id()).isIntact()
+                    && reasons.containsKey(upload.point().gid()))
             .toList();
     if (damaged.isEmpty()) return Optional.empty();
     String found =
         uploads.chain(damaged.getLast()).stream()
-            .flatMap(one -> one.damage().stream())
+            .flatMap(upload -> upload.damage().stream())
             .map(UploadRecord.Damage::found)
             .findFirst()
             .orElse("the archive has lost its note about an earlier upload");

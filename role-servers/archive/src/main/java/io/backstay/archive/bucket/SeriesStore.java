@@ -203,7 +203,7 @@ final class SeriesStore {
         String object = damage.object().name();
         if (object.startsWith(name().piecePrefix(upload.id()))
             || object.startsWith(name().recordPrefix(upload.id())))
-          update(upload, one -> one.with(Optional.of(damage)));
+          update(upload, record -> record.with(Optional.of(damage)));
       }
     }
 

@@ -85,7 +85,7 @@ record SeriesUploader(
     local.release(UploadSource.HoldPurpose.UPLOAD);
     List<UploadRecord> added =
         uploads().inState(UploadRecord.State.STORED).stream()
-            .filter(one -> !before.contains(one.id()))
+            .filter(upload -> !before.contains(upload.id()))
             .toList();
     // The new points are protected only if the uploads that they are based on are locked too.
     objects.renewLocks(
@@ -95,7 +95,7 @@ record SeriesUploader(
     WorkResult.ReplicationMethod transferKind =
         added.isEmpty()
             ? WorkResult.ReplicationMethod.NOTHING
-            : added.stream().anyMatch(one -> one.record().base().isEmpty())
+            : added.stream().anyMatch(upload -> upload.record().base().isEmpty())
                 ? WorkResult.ReplicationMethod.FULL
                 : WorkResult.ReplicationMethod.DIFFS;
     return new Result(
@@ -120,14 +120,14 @@ record SeriesUploader(
   /** The next point to upload; empty if the bucket is up to date. */
   private Optional<Point> next(long target, boolean newestOnly) throws IOException {
     Optional<UploadRecord> head = head();
-    long last = head.map(one -> one.point().gid()).orElse(-1L);
+    long last = head.map(upload -> upload.point().gid()).orElse(-1L);
     if (last >= target) {
       Point newest = local.pointsFrom(target).getLast();
       if (isIntact(head.get()) && local.contains(head.get().point())) return Optional.empty();
       // The newest point is damaged in the bucket, or the archive was rolled back behind it.
       boolean exists =
           uploads().bestPerPoint().stream()
-              .anyMatch(one -> one.record().matches(newest) && isIntact(one));
+              .anyMatch(upload -> upload.record().matches(newest) && isIntact(upload));
       return exists ? Optional.empty() : Optional.of(newest);
     }
     List<Point> later = local.pointsFrom(newestOnly ? target : last + 1);
@@ -148,7 +148,7 @@ record SeriesUploader(
   private Optional<UploadRecord> base(Point point)
       throws BackstayException, IOException, InterruptedException {
     Optional<UploadRecord> head =
-        head().filter(this::isIntact).filter(one -> one.point().gid() < point.gid());
+        head().filter(this::isIntact).filter(upload -> upload.point().gid() < point.gid());
     if (head.isEmpty()) return Optional.empty();
     List<UploadRecord> chain = uploads().chain(head.get());
     // After a long outage, the archive may have only an earlier point in common with the bucket.

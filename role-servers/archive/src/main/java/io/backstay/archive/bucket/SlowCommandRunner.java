@@ -44,9 +44,9 @@ final class SlowCommandRunner {
       throws BackstayException, InterruptedException {
     pending
         .values()
-        .removeIf(one ->
-            one.outcome.get() != null
-                && env.nanoTime() - one.outcome.get().endedNanos > REPLY_TTL.toNanos());
+        .removeIf(pendingCommand ->
+            pendingCommand.outcome.get() != null
+                && env.nanoTime() - pendingCommand.outcome.get().endedNanos > REPLY_TTL.toNanos());
     PendingCommand running = pending.computeIfAbsent(command, _ -> start(task));
     if (running.outcome.get() == null) running.ended.await(TIMEOUT);
     Outcome outcome = running.outcome.get();

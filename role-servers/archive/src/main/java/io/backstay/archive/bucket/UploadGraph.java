@@ -37,13 +37,13 @@ final class UploadGraph {
   List<UploadRecord> all() {
     return byId.values().stream()
         .sorted(
-            Comparator.comparingLong((UploadRecord one) -> one.point().gid())
+            Comparator.comparingLong((UploadRecord upload) -> upload.point().gid())
                 .thenComparing(UploadRecord::id))
         .toList();
   }
 
   List<UploadRecord> inState(UploadRecord.State state) {
-    return all().stream().filter(one -> one.state() == state).toList();
+    return all().stream().filter(upload -> upload.state() == state).toList();
   }
 
   /**
@@ -59,7 +59,7 @@ final class UploadGraph {
               .record()
               .base()
               .flatMap(this::find)
-              .filter(one -> one.state() == UploadRecord.State.STORED);
+              .filter(upload -> upload.state() == UploadRecord.State.STORED);
     }
     return chain.reversed();
   }
@@ -70,7 +70,7 @@ final class UploadGraph {
     for (String id : ids) {
       Optional<String> at = Optional.of(id);
       while (at.isPresent() && all.add(at.get()))
-        at = at.flatMap(this::find).flatMap(one -> one.record().base());
+        at = at.flatMap(this::find).flatMap(upload -> upload.record().base());
     }
     return all;
   }
@@ -88,19 +88,20 @@ final class UploadGraph {
   /** The needs of all stored uploads, by id. */
   Map<String, ChainInfo> chainInfos() {
     Map<String, ChainInfo> all = new HashMap<>();
-    for (UploadRecord one : inState(UploadRecord.State.STORED)) {
+    for (UploadRecord upload : inState(UploadRecord.State.STORED)) {
       ChainInfo base =
-          one.record()
+          upload
+              .record()
               .base()
               .map(id -> all.getOrDefault(id, new ChainInfo(0, 0, Optional.empty(), false)))
-              .orElse(new ChainInfo(0, 0, one.lockedUntil(), true));
+              .orElse(new ChainInfo(0, 0, upload.lockedUntil(), true));
       all.put(
-          one.id(),
+          upload.id(),
           new ChainInfo(
               base.length + 1,
-              base.bytes + one.bytes(),
-              ObjectLockPolicy.earlierExpiry(base.lockedUntil, one.lockedUntil()),
-              base.isIntact && one.damage().isEmpty()));
+              base.bytes + upload.bytes(),
+              ObjectLockPolicy.earlierExpiry(base.lockedUntil, upload.lockedUntil()),
+              base.isIntact && upload.damage().isEmpty()));
     }
     return all;
   }
@@ -112,12 +113,14 @@ final class UploadGraph {
   List<UploadRecord> bestPerPoint() {
     Map<String, ChainInfo> needs = chainInfos();
     Comparator<UploadRecord> better =
-        Comparator.comparing((UploadRecord one) -> !needs.get(one.id()).isIntact)
-            .thenComparingInt(one -> needs.get(one.id()).length);
+        Comparator.comparing((UploadRecord upload) -> !needs.get(upload.id()).isIntact)
+            .thenComparingInt(upload -> needs.get(upload.id()).length);
     Map<List<?>, UploadRecord> byPoint = new LinkedHashMap<>();
-    for (UploadRecord one : inState(UploadRecord.State.STORED))
+    for (UploadRecord upload : inState(UploadRecord.State.STORED))
       byPoint.merge(
-          List.of(one.point().gid(), one.point().time()), one, BinaryOperator.minBy(better));
+          List.of(upload.point().gid(), upload.point().time()),
+          upload,
+          BinaryOperator.minBy(better));
     return List.copyOf(byPoint.values());
   }
 }

@@ -25,7 +25,7 @@ interface UploadSource {
   default boolean contains(Point point) throws IOException {
     return pointsFrom(point.gid()).stream()
         .findFirst()
-        .filter(one -> one.gid() == point.gid() && one.time().equals(point.time()))
+        .filter(existing -> existing.gid() == point.gid() && existing.time().equals(point.time()))
         .isPresent();
   }
 

@@ -147,7 +147,7 @@ public final class ChainCache {
    * @return 1 or more
    */
   int readAheadBlocks() {
-    int each = (cachedBlocks - BLOCKS_OF_OTHERS) / Math.max(1, sequentialDiffs.get());
-    return Math.clamp(2L * (each - CACHED_BESIDE_READ_AHEAD) + 1, 1, READ_AHEAD_BLOCKS_MAX);
+    int perReader = (cachedBlocks - BLOCKS_OF_OTHERS) / Math.max(1, sequentialDiffs.get());
+    return Math.clamp(2L * (perReader - CACHED_BESIDE_READ_AHEAD) + 1, 1, READ_AHEAD_BLOCKS_MAX);
   }
 }

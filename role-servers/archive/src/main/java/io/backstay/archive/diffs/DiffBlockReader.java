@@ -338,9 +338,9 @@ final class DiffBlockReader implements Closeable {
   /** Closes all resources, even if closing one of them fails. */
   static void closeAll(List<? extends Closeable> all) throws IOException {
     IOException first = null;
-    for (Closeable one : all) {
+    for (Closeable closeable : all) {
       try {
-        one.close();
+        closeable.close();
       } catch (IOException e) {
         if (first == null) first = e;
         else first.addSuppressed(e);

@@ -131,7 +131,7 @@ final class DiffFileNames {
       if (names.size() < WINDOW + WINDOW / 2) return;
       names.sort(ParsedName.BY_GIDS);
       ParsedName limit = names.get(WINDOW - 1);
-      names.removeIf(one -> ParsedName.BY_GIDS.compare(one, limit) > 0);
+      names.removeIf(parsedName -> ParsedName.BY_GIDS.compare(parsedName, limit) > 0);
       last = Optional.of(limit);
     }
 

@@ -198,9 +198,9 @@ public final class DiffLayer implements Closeable {
     /** The parts of the range that the diffs contain, in order. */
     public List<CoveredRange> ranges() {
       return extents.stream()
-          .map(one ->
+          .map(extent ->
               new CoveredRange(
-                  offsetOf(one), bytes(one), one.content() instanceof ChainExtent.Zeroes))
+                  offsetOf(extent), bytes(extent), extent.content() instanceof ChainExtent.Zeroes))
           .toList();
     }
 

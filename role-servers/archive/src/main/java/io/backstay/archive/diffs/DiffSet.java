@@ -142,10 +142,10 @@ final class DiffSet {
   private void insert(List<DiffSegment> segments, List<StoredDiff> consecutive) {
     List<StoredDiff> joined = new ArrayList<>(consecutive);
     Optional<DiffSegment> after =
-        find(segments, one -> DiffSegment.follows(joined.getLast(), one.first()));
-    after.flatMap(one -> take(segments, one, joined.size())).ifPresent(joined::addAll);
+        find(segments, segment -> DiffSegment.follows(joined.getLast(), segment.first()));
+    after.flatMap(segment -> take(segments, segment, joined.size())).ifPresent(joined::addAll);
     Optional<DiffSegment> before =
-        find(segments, one -> DiffSegment.follows(one.last(), joined.getFirst()));
+        find(segments, segment -> DiffSegment.follows(segment.last(), joined.getFirst()));
     while (before.isPresent()) {
       // Collect the newest diffs in memory, to avoid rewriting a file for each one.
       boolean isEarly = after.isEmpty() && joined.size() < DiffSegment.STORED_DIFFS_MIN;
@@ -153,7 +153,7 @@ final class DiffSet {
       Optional<List<StoredDiff>> earlier = take(segments, before.get(), joined.size());
       if (earlier.isEmpty()) break;
       joined.addAll(0, earlier.get());
-      before = find(segments, one -> DiffSegment.follows(one.last(), joined.getFirst()));
+      before = find(segments, segment -> DiffSegment.follows(segment.last(), joined.getFirst()));
     }
     segments.add(store.apply(joined));
   }
@@ -165,10 +165,11 @@ final class DiffSet {
 
   /** Removes a neighbour and returns its diffs, if they are readable and fit in one segment. */
   private static Optional<List<StoredDiff>> take(
-      List<DiffSegment> segments, DiffSegment one, int others) {
-    if (one.size() + others > DiffSegment.DIFFS_MAX || !one.isReadable()) return Optional.empty();
-    List<StoredDiff> diffs = one.diffs();
-    segments.remove(one);
+      List<DiffSegment> segments, DiffSegment segment, int others) {
+    if (segment.size() + others > DiffSegment.DIFFS_MAX || !segment.isReadable())
+      return Optional.empty();
+    List<StoredDiff> diffs = segment.diffs();
+    segments.remove(segment);
     return Optional.of(diffs);
   }
 }

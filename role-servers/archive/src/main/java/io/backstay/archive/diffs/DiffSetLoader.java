@@ -156,8 +156,8 @@ final class DiffSetLoader {
     DiffFileNames.Window names =
         list(new DiffFileNames.Window(), name -> segment.spans(name.fromGid(), name.toGid()));
     diffs.drop(segment);
-    names.forEach(same -> {
-      for (String name : same)
+    names.forEach(duplicates -> {
+      for (String name : duplicates)
         Diff.parse(name)
             .filter(diff -> !isPendingDelete.test(diff) && !diffs.hasGids(diff))
             .flatMap(diff -> unreadable.read(name, DiffSidecar.fileNameOf(session, diff)))

@@ -411,8 +411,8 @@ public final class DiffStore {
    */
   public boolean setKept(long gid, boolean kept) throws IOException {
     try (var _ = changeLock.acquire()) {
-      DiffList here = all().touching(gid, gid).filter(one -> one.fromGid() == gid);
-      rename(here.stream().filter(one -> one.diff().mergeable() == kept).toList());
+      DiffList here = all().touching(gid, gid).filter(diff -> diff.fromGid() == gid);
+      rename(here.stream().filter(diff -> diff.diff().mergeable() == kept).toList());
       if (!here.isEmpty()) directory.sync();
       return !here.isEmpty();
     }
@@ -424,7 +424,7 @@ public final class DiffStore {
       try (var _ = changeLock.acquire()) {
         rename(
             diffs.currentDiffs(span).stream()
-                .filter(one -> !one.diff().mergeable() && gids.test(one.fromGid()))
+                .filter(diff -> !diff.diff().mergeable() && gids.test(diff.fromGid()))
                 .toList());
       }
     directory.sync();
@@ -434,10 +434,10 @@ public final class DiffStore {
   private void rename(List<StoredDiff> which) throws IOException {
     List<StoredDiff> renamed = new ArrayList<>();
     try {
-      for (StoredDiff one : which) {
-        StoredDiff next = one.with(!one.diff().mergeable());
+      for (StoredDiff diff : which) {
+        StoredDiff next = diff.with(!diff.diff().mergeable());
         try (var _ = pinLock.acquire()) {
-          directory.rename(one.diff().fileName(), next.diff().fileName());
+          directory.rename(diff.diff().fileName(), next.diff().fileName());
         }
         renamed.add(next);
       }

@@ -18,7 +18,7 @@ public record ExcludedDiff(Diff diff, String reason) {
     String first =
         all.stream()
             .limit(NAMED_MAX)
-            .map(one -> name.apply(one.diff) + ": " + one.reason)
+            .map(diff -> name.apply(diff.diff) + ": " + diff.reason)
             .collect(Collectors.joining("; "));
     int more = all.size() - NAMED_MAX;
     String atLeast = all.size() < UnreadableDiffTracker.TRACKED_MAX ? "" : "at least ";

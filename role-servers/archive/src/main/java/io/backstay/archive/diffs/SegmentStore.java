@@ -127,7 +127,7 @@ final class SegmentStore {
     List<Diff> wdiffs = new ArrayList<>();
     diffs.scan(text -> {
       if (DiffFileNames.ParsedName.parse(text)
-          .filter(it -> segment.spans(it.fromGid(), it.toGid()))
+          .filter(name -> segment.spans(name.fromGid(), name.toGid()))
           .isPresent()) Diff.parse(text).ifPresent(wdiffs::add);
     });
     // Sort shortest first: if a merged diff starts at the same gid, it is newer than the segment.

@@ -85,7 +85,7 @@ final class UnreadableDiffTracker {
     List<RetryEntry> again = List.copyOf(unread);
     unread.clear();
     List<StoredDiff> found = new ArrayList<>();
-    for (RetryEntry one : again) read(one.name(), one.sidecarName()).ifPresent(found::add);
+    for (RetryEntry retry : again) read(retry.name(), retry.sidecarName()).ifPresent(found::add);
     publish();
     found.sort(Comparator.comparingLong(StoredDiff::fromGid));
     return found;
@@ -111,9 +111,9 @@ final class UnreadableDiffTracker {
             storedDiff.diff().fileName(), storedDiff.sidecarName(), "its files are missing"));
   }
 
-  private void unread(RetryEntry one) {
+  private void unread(RetryEntry retry) {
     if (isFull()) return;
-    unread.add(one);
+    unread.add(retry);
     publish();
   }
 
@@ -140,7 +140,7 @@ final class UnreadableDiffTracker {
   void quarantineConflicts(StoredDiff good) throws IOException {
     String gids = good.diff().gids();
     Set<String> names = new TreeSet<>();
-    if (all.stream().anyMatch(one -> one.diff().gids().equals(gids)))
+    if (all.stream().anyMatch(diff -> diff.diff().gids().equals(gids)))
       directory.scan(name -> {
         if (name.contains(gids) && gidsIn(name).equals(Optional.of(gids))) names.add(name);
       });
@@ -156,22 +156,22 @@ final class UnreadableDiffTracker {
 
   /** Stops tracking diffs that are no longer needed. Damaged wdiffs stay on disk. */
   void untrackUpTo(long gid) throws IOException {
-    for (Map.Entry<String, ExcludedDiff> one : damage.entrySet())
-      if (one.getValue().diff().to().end() <= gid
-          && DiffSidecar.parseGids(one.getKey()).isPresent()) directory.delete(one.getKey());
+    for (Map.Entry<String, ExcludedDiff> entry : damage.entrySet())
+      if (entry.getValue().diff().to().end() <= gid
+          && DiffSidecar.parseGids(entry.getKey()).isPresent()) directory.delete(entry.getKey());
     untrack(diff -> diff.to().end() <= gid);
   }
 
   private void untrack(Predicate<Diff> which) {
-    damage.values().removeIf(one -> which.test(one.diff()));
-    unread.removeIf(one -> which.test(one.diff()));
+    damage.values().removeIf(diff -> which.test(diff.diff()));
+    unread.removeIf(retry -> which.test(retry.diff()));
     publish();
   }
 
   private void publish() {
     List<ExcludedDiff> now = new ArrayList<>(damage.values());
-    for (RetryEntry one : unread)
-      now.add(new ExcludedDiff(one.diff(), "it cannot be read yet: " + one.reason()));
+    for (RetryEntry retry : unread)
+      now.add(new ExcludedDiff(retry.diff(), "it cannot be read yet: " + retry.reason()));
     all = List.copyOf(now);
     hasRetryable = !unread.isEmpty();
   }

@@ -129,7 +129,7 @@ final class CopyOnWriteLayer implements Closeable {
       ChangeMap map = new ChangeMap(new FilePageStore(live, file), recent, live.pages());
       return new CopyOnWriteLayer(directory, backing, data, file, live, map);
     } catch (IOException | RuntimeException e) {
-      for (Closeable one : opened) one.close();
+      for (Closeable closeable : opened) closeable.close();
       throw e;
     }
   }

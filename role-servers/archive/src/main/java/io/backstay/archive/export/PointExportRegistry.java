@@ -406,7 +406,7 @@ public final class PointExportRegistry {
         .flatMap(export ->
             export.error().stream()
                 .map(error -> "its export %s: %s".formatted(export.name(), error)))
-        .reduce((one, other) -> one + "; " + other)
+        .reduce((joined, other) -> joined + "; " + other)
         .map(found -> new ReportedProblem(ReportedProblem.Kind.EXPORT_FAILING, found));
   }
 
@@ -419,7 +419,7 @@ public final class PointExportRegistry {
         entry.writable(),
         now.map(ActiveExport::nbdUri),
         entry.since(),
-        now.flatMap(one -> one.point().error())
+        now.flatMap(export -> export.point().error())
             .or(() -> Optional.ofNullable(problems.get(entry.name())))
             .or(() ->
                 Optional.ofNullable(reopening.get(entry.name()))

@@ -117,10 +117,10 @@ final class MountedExport implements Closeable {
     if (Files.exists(scratch))
       programRunner.run("rm", "-rf", "--one-file-system", "--", scratch.toString());
     try (Stream<Path> all = Files.list(directory)) {
-      for (Path one : all.toList()) {
-        if (!one.toString().endsWith(".stderr"))
-          programRunner.succeeds("fusermount3", "-uz", one.toString());
-        Files.deleteIfExists(one);
+      for (Path path : all.toList()) {
+        if (!path.toString().endsWith(".stderr"))
+          programRunner.succeeds("fusermount3", "-uz", path.toString());
+        Files.deleteIfExists(path);
       }
     }
     Files.delete(directory);

@@ -55,7 +55,7 @@ final class NestedVolumeScanner {
     NestedVolumeScanner volumes = new NestedVolumeScanner(slot);
     for (Partition partition : partitions)
       volumes.addSubvolumes(partition, ApplianceFileReader.of(slot, partition));
-    if (partitions.stream().anyMatch(one -> one.type().equals(Optional.of(LVM))))
+    if (partitions.stream().anyMatch(partition -> partition.type().equals(Optional.of(LVM))))
       volumes.addLogicalVolumes();
     return volumes.found;
   }

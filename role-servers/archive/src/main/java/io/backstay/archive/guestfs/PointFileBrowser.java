@@ -70,7 +70,7 @@ final class PointFileBrowser implements FileSystemProvider.Disk {
     this.appliance = appliances.newSlot(sandbox, disk, table.sectorBytes());
     List<PartitionScanner.LocatedPartition> all = table.partitions();
     this.partitions = all.stream().map(PartitionScanner.LocatedPartition::partition).toList();
-    all.forEach(one -> offsets.put(one.partition(), one.offset()));
+    all.forEach(partition -> offsets.put(partition.partition(), partition.offset()));
   }
 
   static PointFileBrowser of(
@@ -116,11 +116,11 @@ final class PointFileBrowser implements FileSystemProvider.Disk {
   private List<Partition> partitionsToSearch(String wanted)
       throws IOException, InterruptedException, BackstayException {
     if (wanted == null) return readablePartitions();
-    for (Partition one : partitions)
-      if (one.name().equals(wanted) && !NestedVolumeScanner.mayContainVolumes(one))
-        return isReadable(one) ? List.of(one) : List.of();
+    for (Partition partition : partitions)
+      if (partition.name().equals(wanted) && !NestedVolumeScanner.mayContainVolumes(partition))
+        return isReadable(partition) ? List.of(partition) : List.of();
     List<Partition> named =
-        readablePartitions().stream().filter(one -> one.name().equals(wanted)).toList();
+        readablePartitions().stream().filter(partition -> partition.name().equals(wanted)).toList();
     if (named.isEmpty() && partitions.stream().anyMatch(NestedVolumeScanner::mayContainVolumes))
       appliance.requireInstalled();
     return named;
@@ -159,7 +159,7 @@ final class PointFileBrowser implements FileSystemProvider.Disk {
               .attempted(attempted)
               .found(
                   found.stream()
-                      .map(each -> "partition " + each.partition().name())
+                      .map(result -> "partition " + result.partition().name())
                       .collect(Collectors.joining(", ")))
               .next("choose one with --partition"));
     if (found.size() == 1)

@@ -39,7 +39,8 @@ public record AcceptedSessions(Optional<LogSession> current, List<LogSession> pe
     if (isClosed(session)) return this;
     if (find(session.number()).equals(Optional.of(session))) return this;
     List<LogSession> next = new ArrayList<>(pending);
-    next.removeIf(one -> one.uuid().equals(session.uuid()) || one.number() == session.number());
+    next.removeIf(logSession ->
+        logSession.uuid().equals(session.uuid()) || logSession.number() == session.number());
     next.add(session);
     return new AcceptedSessions(current, next);
   }
@@ -49,13 +50,13 @@ public record AcceptedSessions(Optional<LogSession> current, List<LogSession> pe
     if (current.isPresent() && current.get().number() >= session.number()) return this;
     return new AcceptedSessions(
         Optional.of(session),
-        pending.stream().filter(one -> one.number() > session.number()).toList());
+        pending.stream().filter(logSession -> logSession.number() > session.number()).toList());
   }
 
   /** A number greater than that of every known session. */
   public int nextNumber() {
     int highest = current.map(LogSession::number).orElse(0);
-    for (LogSession one : pending) highest = Math.max(highest, one.number());
+    for (LogSession session : pending) highest = Math.max(highest, session.number());
     return highest + 1;
   }
 }

@@ -336,7 +336,7 @@ public record ArchiveVolume(
   }
 
   public boolean isLogged() {
-    return record.filter(one -> one.kind() == VolumeKind.LOGGED).isPresent();
+    return record.filter(record -> record.kind() == VolumeKind.LOGGED).isPresent();
   }
 
   /**

@@ -55,7 +55,7 @@ public record PolicyHistory(
 
   /** The replaced policies that still keep their points, newest first. */
   public List<ReplacedPolicy> inGracePeriod(Instant now) {
-    return replaced.stream().filter(one -> now.isBefore(one.until)).toList();
+    return replaced.stream().filter(policy -> now.isBefore(policy.until)).toList();
   }
 
   /**
@@ -101,7 +101,9 @@ public record PolicyHistory(
    */
   private List<ReplacedPolicy> replacing(Optional<RetentionPolicy> policy, Instant now) {
     List<ReplacedPolicy> next = new ArrayList<>(replaced);
-    next.removeIf(one -> one.policy.equals(policy) && !one.until.isAfter(now.plus(GRACE_PERIOD)));
+    next.removeIf(replacedPolicy ->
+        replacedPolicy.policy.equals(policy)
+            && !replacedPolicy.until.isAfter(now.plus(GRACE_PERIOD)));
     next.addFirst(new ReplacedPolicy(policy, now.plus(GRACE_PERIOD)));
     if (next.size() > REPLACED_MAX) {
       Instant until = Collections.max(List.of(next.removeLast().until, next.removeLast().until));

@@ -147,9 +147,9 @@ public final class BucketFetchIngest implements TransferListener {
   private void requireHoldQuota() throws BackstayException {
     List<Hold> held =
         archive.store().get(volume).holds().stream()
-            .filter(one ->
-                one.operation().equals(Hold.fetchHoldId(one.gid()))
-                    && !archive.context().holdClock().isExpired(one.expiry()))
+            .filter(hold ->
+                hold.operation().equals(Hold.fetchHoldId(hold.gid()))
+                    && !archive.context().holdClock().isExpired(hold.expiry()))
             .toList();
     if (held.size() < HELD_MAX) return;
     throw new BackstayException(
@@ -164,7 +164,7 @@ public final class BucketFetchIngest implements TransferListener {
   private PartialImage continueOrBegin() throws IOException {
     ArchiveVolume now = archive.store().get(volume);
     ChangeStamp stamp = new ChangeStamp("upload " + request.upload);
-    Optional<PartialImage> old = now.partial().filter(one -> one.stamp().equals(stamp));
+    Optional<PartialImage> old = now.partial().filter(image -> image.stamp().equals(stamp));
     if (old.isPresent() && directory.exists(ImageFiles.rawFileName(old.get().serial())))
       return old.get();
     long sizeBytes = request.point.sizeBytes();

@@ -87,9 +87,9 @@ public final class DiffIngest {
   }
 
   /** Replaces a future time with now; otherwise the volume would look up to date forever. */
-  private Instant clampToNow(Instant said) {
+  private Instant clampToNow(Instant reported) {
     Instant now = context.env().now();
-    return said.isAfter(now) ? now : said;
+    return reported.isAfter(now) ? now : reported;
   }
 
   /**
@@ -217,7 +217,7 @@ public final class DiffIngest {
             .get(volume)
             .sessions()
             .find(session.number())
-            .filter(one -> one.uuid().equals(session.uuid()))
+            .filter(logSession -> logSession.uuid().equals(session.uuid()))
             .isPresent();
     if (isExpected) return;
     ArchiveVolume after = store.update(volume, before -> before.withPendingSession(session));

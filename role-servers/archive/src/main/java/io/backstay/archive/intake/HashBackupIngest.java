@@ -84,7 +84,7 @@ final class HashBackupIngest {
     PointRecipe recipe = hold(open, resumable);
     try {
       if (open.origin().isPresent()) requireGap(open, recipe);
-      Optional<PartialHashBackup> fitting = resumable.filter(one -> one.isBasedOn(recipe));
+      Optional<PartialHashBackup> fitting = resumable.filter(backup -> backup.isBasedOn(recipe));
       PartialHashBackup from =
           fitting.isPresent()
               ? fitting.get().withOperation(open.operation())
@@ -107,7 +107,7 @@ final class HashBackupIngest {
   private Optional<PartialHashBackup> findResumable(Message.OpenImage open) throws IOException {
     Optional<PartialHashBackup> resumable =
         HashBackupDraft.savedProgress(store.directory(open.volume()))
-            .filter(one -> one.hasSameSource(open));
+            .filter(backup -> backup.hasSameSource(open));
     if (resumable.isEmpty() || open.isReplica()) return resumable;
     long begin = resumable.get().origin().begin().gid();
     boolean fits =
@@ -153,7 +153,8 @@ final class HashBackupIngest {
               long gid =
                   resumable
                       .filter(_ -> before.isLogged())
-                      .flatMap(one -> there.recipe(one.point().gid()).filter(one::isBasedOn))
+                      .flatMap(
+                          backup -> there.recipe(backup.point().gid()).filter(backup::isBasedOn))
                       .map(PointRecipe::gid)
                       .orElse(newest.gid());
               return open.origin()

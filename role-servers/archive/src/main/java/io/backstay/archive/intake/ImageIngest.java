@@ -91,7 +91,7 @@ abstract class ImageIngest {
 
   private PartialImage continueOrBegin(ArchiveVolume volume) throws IOException {
     Optional<PartialImage> old =
-        volume.partial().filter(one -> one.sizeBytes() == open.sizeBytes() && canResume(one));
+        volume.partial().filter(image -> image.sizeBytes() == open.sizeBytes() && canResume(image));
     if (old.isEmpty() || !hasFiles(old.get())) return begin(volume);
     if (!isStillValid(old.get())) return compareAgain(old.get());
     LOG.info(

@@ -128,12 +128,12 @@ final class RangeHashSender implements AutoCloseable {
   /** Sends {@code resume} before the first hash. */
   private RangeHashSender begin(Message.ImageResume resume)
       throws IOException, InterruptedException {
-    boolean said = false;
+    boolean sent = false;
     try {
       channel.send(Frame.of(resume));
-      said = true;
+      sent = true;
     } finally {
-      if (!said) image.close();
+      if (!sent) image.close();
     }
     position = resume.offset();
     thread = context.env().fork("hashes", () -> run(resume.offset(), resume.compareBelow()));

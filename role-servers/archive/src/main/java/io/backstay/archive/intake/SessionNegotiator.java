@@ -106,8 +106,8 @@ public final class SessionNegotiator {
       Command.NegotiateSession wanted, ArchiveVolume volume, long newGid) {
     Optional<LogSession> known =
         find(wanted, volume)
-            .filter(one -> one.number() >= wanted.numberMin())
-            .filter(one -> one.firstGid().orElse(-1L) >= wanted.firstGidMin());
+            .filter(session -> session.number() >= wanted.numberMin())
+            .filter(session -> session.firstGid().orElse(-1L) >= wanted.firstGidMin());
     if (known.isPresent()) return known.get();
     Optional<LogSession> mine = find(wanted, volume);
     int number =

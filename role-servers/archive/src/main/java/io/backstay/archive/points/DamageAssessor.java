@@ -77,7 +77,7 @@ public record DamageAssessor(String archive, PointResolver points, DiffStoreRegi
         problems.add(
             new ReportedProblem(
                 ReportedProblem.Kind.DIFFS_MISSING,
-                ExcludedDiff.describe(missing, one -> "%s at %s".formatted(one, archive))));
+                ExcludedDiff.describe(missing, diff -> "%s at %s".formatted(diff, archive))));
       points
           .ransomwareAlert(volume)
           .map(ransomwareAlert ->

@@ -316,7 +316,10 @@ public final class DiffStoreRegistry implements DiffDestination {
   public boolean hasConflictingSession(String volume, LogSession session) throws IOException {
     ArchiveVolume known = store.get(volume);
     Optional<LogSession> mine =
-        known.sessions().find(session.number()).filter(one -> !one.uuid().equals(session.uuid()));
+        known
+            .sessions()
+            .find(session.number())
+            .filter(logSession -> !logSession.uuid().equals(session.uuid()));
     return mine.isPresent()
         && (known.sessions().current().equals(mine)
             || known.isReceiving(mine.get())

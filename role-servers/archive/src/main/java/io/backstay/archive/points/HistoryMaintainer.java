@@ -91,11 +91,11 @@ final class HistoryMaintainer {
     Map<String, DiffStore> open = diffStores.open();
     volumes.keySet().retainAll(Set.copyOf(open.values()));
     Duration pause = IDLE;
-    for (Map.Entry<String, DiffStore> one : open.entrySet()) {
-      DiffStore diffs = one.getValue();
+    for (Map.Entry<String, DiffStore> entry : open.entrySet()) {
+      DiffStore diffs = entry.getValue();
       if (stopped || !diffs.hasIndex() && !volumes.containsKey(diffs)) continue;
       Duration duration =
-          volumes.computeIfAbsent(diffs, _ -> new VolumeTask(one.getKey(), diffs)).runSlice();
+          volumes.computeIfAbsent(diffs, _ -> new VolumeTask(entry.getKey(), diffs)).runSlice();
       if (duration.compareTo(pause) < 0) pause = duration;
     }
     return pause;

@@ -139,7 +139,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
 
   private static Point timed(
       Point point, Optional<Instant> until, Optional<Point.TimeRange> timeRange) {
-    return point.withTimeBounds(until.filter(then -> then.isAfter(point.time())), timeRange);
+    return point.withTimeBounds(until.filter(time -> time.isAfter(point.time())), timeRange);
   }
 
   /**
@@ -165,8 +165,8 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
     Cut last = cut(diffs.size());
     return orElse(
         quiet
-            .filter(one -> one.session() == last.session() && one.gid() == last.gid())
-            .map(one -> last.toSteadyTime(one.at())),
+            .filter(report -> report.session() == last.session() && report.gid() == last.gid())
+            .map(report -> last.toSteadyTime(report.at())),
         until);
   }
 

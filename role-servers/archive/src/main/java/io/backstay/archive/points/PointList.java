@@ -33,7 +33,7 @@ final class PointList {
     this.starts = new int[ranges.size() + 1];
     for (int i = 0; i < ranges.size(); i++) starts[i + 1] = starts[i] + ranges.get(i).size();
     this.times =
-        new PointTimeResolver(ranges.stream().map(it -> block(it, quiet, mirrored)).toList());
+        new PointTimeResolver(ranges.stream().map(range -> block(range, quiet, mirrored)).toList());
   }
 
   private static PointTimeResolver.Block block(

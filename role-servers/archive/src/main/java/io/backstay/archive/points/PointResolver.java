@@ -87,7 +87,7 @@ public final class PointResolver {
   public List<ExcludedDiff> missingDiffs(String volume) throws IOException {
     long latest = restorablePoints(volume).latestGid().orElse(-1);
     return diffStores.diffStore(volume).excludedDiffs().stream()
-        .filter(one -> one.diff().to().begin() > latest)
+        .filter(diff -> diff.diff().to().begin() > latest)
         .toList();
   }
 

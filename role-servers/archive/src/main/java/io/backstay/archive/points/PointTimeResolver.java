@@ -150,7 +150,7 @@ final class PointTimeResolver {
                 && !end.minus(block.clockOffset).isBefore(mine.last.minus(TRUSTED_AFTER));
     if (isNearChange)
       return byClocks(index).stream()
-          .map(it -> new TimeRange(it.earliestTime(), it.latestTime()))
+          .map(point -> new TimeRange(point.earliestTime(), point.latestTime()))
           .toList();
     return Stream.of(block.first, block.last)
         .map(time ->
@@ -214,12 +214,12 @@ final class PointTimeResolver {
     return new TimeRange(earliest, latest);
   }
 
-  private static Instant earlier(Instant one, Instant other) {
-    return other.isBefore(one) ? other : one;
+  private static Instant earlier(Instant time, Instant other) {
+    return other.isBefore(time) ? other : time;
   }
 
-  private static Instant later(Instant one, Instant other) {
-    return other.isAfter(one) ? other : one;
+  private static Instant later(Instant time, Instant other) {
+    return other.isAfter(time) ? other : time;
   }
 
   // ---- evidence from the order of the points

@@ -76,7 +76,8 @@ final class QuietTimeTracker {
   /** Records a report, unless it is an outdated one that arrived late through another proxy. */
   void record(String volume, QuietReport quiet) {
     if (store.get(volume).state() == ArchiveVolume.State.CLEAR) return;
-    newest.merge(volume, quiet, (one, other) -> ORDER.compare(one, other) < 0 ? other : one);
+    newest.merge(
+        volume, quiet, (report, other) -> ORDER.compare(report, other) < 0 ? other : report);
     // If another volume's report is being saved, skip this one: the next report will arrive soon.
     if (!saveLock.tryLock()) return;
     try {

@@ -213,7 +213,7 @@ public final class RestorablePoints {
   /** The first point after {@code afterGid} that cannot be restored without this image. */
   public Optional<Point> firstNeeding(ImageRecord image, long afterGid) {
     List<ImageChain> rest =
-        chains.stream().filter(it -> it.image().serial() != image.serial()).toList();
+        chains.stream().filter(chain -> chain.image().serial() != image.serial()).toList();
     RestorablePoints left = new RestorablePoints(volume, rest, Optional.empty(), true, Set.of());
     return between(afterGid + 1, Long.MAX_VALUE).stream()
         .filter(point -> !left.has(point.gid()))

@@ -57,12 +57,13 @@ public record HealWork(
         healed,
         before ->
             before.withLedger(
-                before.images().stream().filter(one -> !gone.contains(one.serial())).toList()));
+                before.images().stream().filter(image -> !gone.contains(image.serial())).toList()));
   }
 
   boolean isReplaced(String volume, ImageRecord image) {
     Set<Long> lost = points.lostImages().lostImages(volume).keySet();
     return store.get(volume).images().stream()
-        .anyMatch(one -> one.point().gid() > image.point().gid() && !lost.contains(one.serial()));
+        .anyMatch(record ->
+            record.point().gid() > image.point().gid() && !lost.contains(record.serial()));
   }
 }

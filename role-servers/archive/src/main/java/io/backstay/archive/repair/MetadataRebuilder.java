@@ -56,7 +56,7 @@ public final class MetadataRebuilder {
     List<String> skipped = new ArrayList<>();
     List<ImageRecord> images = images(directory, skipped);
     DiffStore diffs = DiffStore.open(directory, cache, new ChainCache());
-    diffs.excludedDiffs().forEach(one -> skipped.add(one.toString()));
+    diffs.excludedDiffs().forEach(diff -> skipped.add(diff.toString()));
     TreeMap<Integer, LogSession> sessions = new TreeMap<>();
     diffs
         .all()

@@ -21,11 +21,11 @@ final class MismatchCollector {
    */
   void compare(long offset, ByteBuffer local, SourceHashes.HashedRange source) {
     if (RangeHash.of(local).equals(source.hash())) return;
-    ByteBuffer one = ByteBuffer.wrap(RangeHash.pieceChecksums(local).toArray());
+    ByteBuffer buffer = ByteBuffer.wrap(RangeHash.pieceChecksums(local).toArray());
     ByteBuffer other = ByteBuffer.wrap(source.checksums().toArray());
     boolean found = false;
-    for (int at = 0; one.hasRemaining(); at += RangeHash.PIECE_BYTES) {
-      if (one.getInt() == other.getInt()) continue;
+    for (int at = 0; buffer.hasRemaining(); at += RangeHash.PIECE_BYTES) {
+      if (buffer.getInt() == other.getInt()) continue;
       add(offset + at);
       found = true;
     }

@@ -239,7 +239,7 @@ final class VolumeHealer {
         DiffDraft draft = diffs.createDraft(lease.buffer())) {
       for (int block = 0; offset(block) < sidecar.fileBytes(); block += ReadBlocks.BLOCKS_MAX) {
         List<ByteBuffer> blocks = repair.readBlocks(block, ReadBlocks.BLOCKS_MAX);
-        if (repair.lost == 0) for (ByteBuffer one : blocks) draft.write(one);
+        if (repair.lost == 0) for (ByteBuffer buffer : blocks) draft.write(buffer);
       }
       if (repair.lost > 0) {
         recordUnhealed("%d blocks of %s".formatted(repair.lost, storedDiff.diff().fileName()));
@@ -407,8 +407,8 @@ final class VolumeHealer {
     if (damaged.isEmpty()) return;
     var right = fetchBlocks(image.base().begin().gid(), Optional.empty(), damaged);
     right.forEach((at, block) -> LOG.info("{}: healed image {} at offset {}", volume, image, at));
-    for (var one : right.entrySet())
-      files.image().write(one.getKey(), buffer.clear().put(one.getValue()).flip());
+    for (var block : right.entrySet())
+      files.image().write(block.getKey(), buffer.clear().put(block.getValue()).flip());
     healed += right.size();
     damaged.keySet().removeAll(right.keySet());
     // A dirty image contains some of the writes made during its transfer, so the images of two

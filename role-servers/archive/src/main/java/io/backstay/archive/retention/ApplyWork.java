@@ -219,10 +219,11 @@ public record ApplyWork(ArchiveContext archive, RemovalValidator validator)
       ArchiveVolume before, ImageRecord image, long done, long begun) {
     return before.withLedger(
         before.images().stream()
-            .map(one ->
-                one.serial() == image.serial()
-                    ? one.with(one.applying().map(applying -> applying.withProgress(done, begun)))
-                    : one)
+            .map(record ->
+                record.serial() == image.serial()
+                    ? record.with(
+                        record.applying().map(applying -> applying.withProgress(done, begun)))
+                    : record)
             .toList());
   }
 
@@ -262,7 +263,7 @@ public record ApplyWork(ArchiveContext archive, RemovalValidator validator)
   private static long droppedBytes(ArchiveVolume now, ImageRecord applied) {
     List<ImageRecord> left = remainingImages(now, applied);
     return now.images().stream()
-        .filter(image -> left.stream().noneMatch(one -> one.serial() == image.serial()))
+        .filter(image -> left.stream().noneMatch(record -> record.serial() == image.serial()))
         .mapToLong(image -> image.point().storedBytes())
         .sum();
   }
@@ -296,7 +297,8 @@ public record ApplyWork(ArchiveContext archive, RemovalValidator validator)
   public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, Work.Apply apply) {
     return before.withLedger(
         before.images().stream()
-            .map(image -> image.with(image.applying().filter(one -> one.begunBytes() > 0)))
+            .map(
+                image -> image.with(image.applying().filter(progress -> progress.begunBytes() > 0)))
             .toList());
   }
 }

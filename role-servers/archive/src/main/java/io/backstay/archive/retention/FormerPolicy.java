@@ -20,7 +20,7 @@ record FormerPolicy(Optional<RetentionPolicy> policy, Instant until) {
   /** The replaced policies that are still in effect, newest first. */
   static List<FormerPolicy> inGracePeriod(ArchiveVolume volume, Instant now) {
     return volume.policies().inGracePeriod(now).stream()
-        .map(one -> new FormerPolicy(one.policy(), one.until()))
+        .map(policy -> new FormerPolicy(policy.policy(), policy.until()))
         .toList();
   }
 

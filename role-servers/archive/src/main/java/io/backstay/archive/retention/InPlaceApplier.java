@@ -222,8 +222,8 @@ final class InPlaceApplier {
   private void record() throws IOException {
     files.image().flush();
     try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
-      for (SidecarUpdate one : unrecorded) {
-        switch (one) {
+      for (SidecarUpdate update : unrecorded) {
+        switch (update) {
           case Checksums(ImageChunk chunk, int[] checksums) ->
               entries.put(ranges(chunk.offset()), chunk, checksums);
           case Holes(long offset, long end) -> entries.putHoles(ranges(offset), ranges(end));

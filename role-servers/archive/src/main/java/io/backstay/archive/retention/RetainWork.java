@@ -99,17 +99,17 @@ public record RetainWork(
     Optional<RetentionEvaluator> retention =
         policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
-    for (FormerPolicy one : former) others.add(one.keepReasons(seen, held));
+    for (FormerPolicy formerPolicy : former) others.add(formerPolicy.keepReasons(seen, held));
     for (ArchiveVolume disk : VmBackupRetention.siblingDisks(volume, store.all())) {
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
       List<RetentionPolicy> all = new ArrayList<>(retentionPolicy.stream().toList());
-      formerPolicies(disk).forEach(one -> one.policy().ifPresent(all::add));
-      for (RetentionPolicy one : all)
+      formerPolicies(disk).forEach(formerPolicy -> formerPolicy.policy().ifPresent(all::add));
+      for (RetentionPolicy candidate : all)
         others.add(
             VmBackupRetention.keepReasons(
                 disk.volume(),
                 RetentionEvaluator.decide(
-                    one, points.restorablePoints(disk).points(), validator.heldError(disk))));
+                    candidate, points.restorablePoints(disk).points(), validator.heldError(disk))));
     }
     return point -> {
       // Policies ignore points that an operator deleted. Such points are removed when their grace

@@ -88,7 +88,7 @@ public final class RetentionEvaluator {
                 new Periods("week", policy.weekly(), this::week),
                 new Periods("month", policy.monthly(), point -> day(point).substring(0, 7)),
                 new Periods("year", policy.yearly(), point -> day(point).substring(0, 4)))
-            .filter(one -> one.wanted > 0)
+            .filter(periods -> periods.wanted > 0)
             .toList();
     if (points.isEmpty()) return;
     read(points);
@@ -97,8 +97,8 @@ public final class RetentionEvaluator {
     // Keep each day's first point, so that a burst of new cuts after a mistake cannot displace all
     // good points.
     days.last().forEach(point -> firstOfDays.add(point.gid()));
-    for (Periods one : periods)
-      for (Point point : one.last()) keep(point, "the newest point of its " + one.unit);
+    for (Periods tier : periods)
+      for (Point point : tier.last()) keep(point, "the newest point of its " + tier.unit);
     // Keep the oldest point until the policy's longest period has its full count of points.
     if (!periods.isEmpty() && periods.getLast().points.size() < periods.getLast().wanted)
       keep(points.getFirst(), "the oldest");
@@ -117,7 +117,7 @@ public final class RetentionEvaluator {
   }
 
   private void endsQuarter(Point point) {
-    for (Periods one : periods) one.add(point, (_, later) -> later);
+    for (Periods tier : periods) tier.add(point, (_, later) -> later);
   }
 
   private static long quarter(Point point) {
@@ -157,7 +157,7 @@ public final class RetentionEvaluator {
     RetentionEvaluator retention = new RetentionEvaluator(policy, points, _ -> false);
     Stream<Point> completed =
         retention.periods.stream()
-            .flatMap(one -> one.last().stream())
+            .flatMap(periods -> periods.last().stream())
             .filter(point -> point.gid() != retention.newest.orElseThrow().gid());
     return Stream.concat(retention.labelled.stream(), completed)
         .distinct()

@@ -23,7 +23,8 @@ final class VmBackupRetention {
     Optional<String> vm = vm(volume);
     if (vm.isEmpty()) return List.of();
     return all.stream()
-        .filter(one -> !one.volume().equals(volume.volume()) && vm(one).equals(vm))
+        .filter(archiveVolume ->
+            !archiveVolume.volume().equals(volume.volume()) && vm(archiveVolume).equals(vm))
         .toList();
   }
 

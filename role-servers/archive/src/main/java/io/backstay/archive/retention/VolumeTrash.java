@@ -229,7 +229,7 @@ public final class VolumeTrash {
   private ArchiveVolume without(ArchiveVolume now, long gid) throws BackstayException, IOException {
     removal.requireStillNotHeld(now, held -> held == gid);
     RestorablePoints restorables = points.restorablePoints(now);
-    Set<Long> needed = restorables.imageSerials(one -> one != gid);
+    Set<Long> needed = restorables.imageSerials(otherGid -> otherGid != gid);
     List<ImageRecord> images =
         now.images().stream()
             .filter(image -> image.point().gid() != gid || needed.contains(image.serial()))

@@ -50,13 +50,13 @@ record ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
     places.removeIf(old -> part.test(old) && found.stream().noneMatch(old::isSame));
     Instant began = known.pass().orElseThrow().began();
     boolean isNew = false;
-    for (DamageLocation one : found) {
-      if (places.stream().anyMatch(one::isSame)) continue;
+    for (DamageLocation location : found) {
+      if (places.stream().anyMatch(location::isSame)) continue;
       if (places.size() == PLACES_MAX) {
         if (!places.getLast().found().isBefore(began)) break;
         places.removeLast();
       }
-      places.add(one);
+      places.add(location);
       isNew = true;
     }
     if (places.equals(known.damage())) return;
@@ -127,8 +127,8 @@ record ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
         places.stream()
             .filter(place -> place.kind() != Kind.IMAGE)
             .map(place -> affectedPoints(volume, all, place))
-            .noneMatch(some ->
-                !some.isEmpty() && some.getLast().gid() == all.newest().orElseThrow().gid());
+            .noneMatch(points ->
+                !points.isEmpty() && points.getLast().gid() == all.newest().orElseThrow().gid());
     Instant found =
         places.stream().map(DamageLocation::found).max(Instant::compareTo).orElseThrow();
     return Optional.of(
@@ -182,10 +182,10 @@ record ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
     for (long serial : archive.points().lostImages().lostImages(volume).keySet())
       lost.add(new DamageLocation(Kind.LOST_IMAGE, serial, ImageFiles.rawFileName(serial), 0, now));
     DiffStore diffs = archive.diffStores().diffStore(volume);
-    for (ExcludedDiff one : diffs.excludedDiffs()) {
-      long gid = one.diff().to().begin();
+    for (ExcludedDiff diff : diffs.excludedDiffs()) {
+      long gid = diff.diff().to().begin();
       if (diffs.all().touching(gid, gid).stream().noneMatch(storedDiff -> covers(storedDiff, gid)))
-        lost.add(new DamageLocation(Kind.LOST_DIFF, gid, one.diff().gids(), 0, now));
+        lost.add(new DamageLocation(Kind.LOST_DIFF, gid, diff.diff().gids(), 0, now));
     }
     return lost;
   }

@@ -80,7 +80,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   private final ScrubStateStore state;
   private final ScrubDamageTracker findings;
   private final PeriodicTask task;
-  private final Map<String, ReentrantLock> passes = new ConcurrentHashMap<>();
+  private final Map<String, ReentrantLock> passLocks = new ConcurrentHashMap<>();
   private final Set<String> requested = ConcurrentHashMap.newKeySet();
   private final AtomicLong readBytes = new AtomicLong();
   private final AtomicLong repaired = new AtomicLong();
@@ -264,7 +264,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   // ---- one pass
 
   private ReentrantLock lock(String name) {
-    return passes.computeIfAbsent(name, _ -> new ReentrantLock());
+    return passLocks.computeIfAbsent(name, _ -> new ReentrantLock());
   }
 
   private Counts counts(String name) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.EncryptedBucket;
-import io.backstay.bucket.MemoryStore;
+import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.SeriesName;
@@ -17,9 +17,9 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Point;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -47,19 +47,19 @@ class BucketSimulationIT {
   private static final int STEPS = 120;
 
   static LongStream seeds() {
-    return Sample.ofSeeds(1, 2, 300);
+    return CaseSampler.ofSeeds(1, 2, 300);
   }
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void noKeptPointIsLostUnnoticedAndNoGarbageStays(long seed) throws Exception {
+  void noRetainedPointIsLostUnnoticedAndNoGarbageStays(long seed) throws Exception {
     new World(seed).run();
   }
 
   private static final class World {
     private final Random random;
-    private final SkippingTime time;
-    private final MemoryStore store;
+    private final TimeSkippingEnv time;
+    private final MemoryObjectStore store;
     private final List<ModelArchive> archives = new ArrayList<>();
     private final boolean isLocked;
     private final RetentionPolicy policy;
@@ -69,8 +69,8 @@ class BucketSimulationIT {
 
     World(long seed) throws IOException {
       this.random = new Random(seed);
-      this.time = new SkippingTime(seed);
-      this.store = new MemoryStore(time::now);
+      this.time = new TimeSkippingEnv(seed);
+      this.store = new MemoryObjectStore(time::now);
       this.isLocked = seed % 2 == 0;
       this.policy =
           new RetentionPolicy(
@@ -81,7 +81,7 @@ class BucketSimulationIT {
         archives.add(
             new ModelArchive(
                 store, key, Duration.ofDays(isLocked ? 30 : 0), "0000000" + i, volume, time));
-        archives.get(i).keep(policy);
+        archives.get(i).setRetention(policy);
         volume.cut(time.now(), true);
       }
     }
@@ -93,21 +93,21 @@ class BucketSimulationIT {
         changeVolume(archive.volume);
         if (!isLocked && random.nextInt(25) == 0) expireSomething();
         actWithFaults(archive);
-        if (step % 20 == 19) assertKeptPointsRestoreOrAreReported(archive);
+        if (step % 20 == 19) assertRetainedPointsRestoreOrAreReported(archive);
       }
       for (ModelArchive archive : archives) {
         archive.upload();
-        assertKeptPointsRestoreOrAreReported(archive);
+        assertRetainedPointsRestoreOrAreReported(archive);
       }
       time.sleep(Duration.ofDays(41));
       for (ModelArchive archive : archives) {
         archive.check(1);
         archive.upload();
         time.sleep(Duration.ofDays(41));
-        archive.retain();
+        archive.applyRetention();
         assertThat(archive.series().summary().newest().map(Point::gid))
             .contains(archive.volume.pointsFrom(0).getLast().gid());
-        assertKeptPointsRestoreOrAreReported(archive);
+        assertRetainedPointsRestoreOrAreReported(archive);
         assertNoGarbage(archive);
       }
     }
@@ -150,7 +150,7 @@ class BucketSimulationIT {
           };
       try {
         switch (random.nextInt(4)) {
-          case 0 -> archive.retain();
+          case 0 -> archive.applyRetention();
           case 1 -> archive.check(0.1);
           default -> archive.upload();
         }
@@ -163,11 +163,12 @@ class BucketSimulationIT {
       archive.restart();
     }
 
-    private void assertKeptPointsRestoreOrAreReported(ModelArchive archive) throws Exception {
+    private void assertRetainedPointsRestoreOrAreReported(ModelArchive archive) throws Exception {
       archive.check(0);
       UploadGraph uploads = archive.series().readUploads();
       Map<String, StoredPoint> listed =
-          archive.listed().stream().collect(Collectors.toMap(one -> one.record().id(), one -> one));
+          archive.listPoints().stream()
+              .collect(Collectors.toMap(point -> point.record().id(), point -> point));
       for (UploadRecord upload : uploads.inState(UploadRecord.State.STORED)) {
         if (uploads.chainInfos().get(upload.id()).isIntact()) {
           assertThat(listed).containsKey(upload.id());
@@ -175,8 +176,9 @@ class BucketSimulationIT {
         } else {
           assertThat(uploads.chain(upload))
               .as("only the store may cause damage")
-              .anyMatch(one ->
-                  one.damage()
+              .anyMatch(record ->
+                  record
+                      .damage()
                       .filter(found -> expired.contains(found.object().name()))
                       .isPresent());
         }
@@ -192,7 +194,7 @@ class BucketSimulationIT {
     }
 
     private void assertNoGarbage(ModelArchive archive) throws IOException {
-      Set<String> wanted = archive.wanted();
+      Set<String> wanted = archive.retainedIds();
       assertThat(archive.series().readUploads().all())
           .extracting(UploadRecord::id)
           .containsExactlyInAnyOrderElementsOf(wanted);

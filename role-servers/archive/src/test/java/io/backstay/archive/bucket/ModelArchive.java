@@ -108,27 +108,27 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
     return attached.findOrCreateSeries(VOLUME);
   }
 
-  void keep(RetentionPolicy policy) throws IOException {
+  void setRetention(RetentionPolicy policy) throws IOException {
     series().updateState(state -> state.withPolicy(Optional.of(policy), env.now()));
   }
 
-  interface Work {
-    void with(SeriesObjectStore objects)
-        throws BackstayException, IOException, InterruptedException;
+  interface StoreAction {
+    void run(SeriesObjectStore objects) throws BackstayException, IOException, InterruptedException;
   }
 
   /** Opens the series, as each operation and the daily check do. */
-  void open(Work work) throws BackstayException, IOException, InterruptedException {
+  void withObjectStore(StoreAction storeAction)
+      throws BackstayException, IOException, InterruptedException {
     ObjectLockPolicy locks = attached.beginWriting();
     try (SeriesStore.Writer writer = series().tryOpenWriter().orElseThrow()) {
       attached.updateGroupCopies(locks);
-      work.with(
+      storeAction.run(
           new SeriesObjectStore(writer, attached.bucket(), locks, MEMORY, TransferListener.NONE));
     }
   }
 
   void upload() throws BackstayException, IOException, InterruptedException {
-    open(this::upload);
+    withObjectStore(this::upload);
   }
 
   void upload(SeriesObjectStore objects)
@@ -139,28 +139,28 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
     new SeriesUploader(objects.writer(), objects, volume, pieces, (_, _) -> {}, "a0").run(false);
   }
 
-  void retain() throws BackstayException, IOException, InterruptedException {
-    open(objects -> objects.applyRetention(env.now()));
+  void applyRetention() throws BackstayException, IOException, InterruptedException {
+    withObjectStore(objects -> objects.applyRetention(env.now()));
   }
 
   void check(double sample) throws BackstayException, IOException, InterruptedException {
-    open(objects -> {
+    withObjectStore(objects -> {
       objects.inspect(sample);
-      objects.renewLocks(wanted());
+      objects.renewLocks(retainedIds());
       objects.deleteDiscarded();
     });
   }
 
-  Set<String> wanted() throws IOException {
+  Set<String> retainedIds() throws IOException {
     return new SeriesRetention(series().readUploads(), series().state(), env.now()).retainedIds();
   }
 
   /** This archive's points, as a reader without any local state finds them. */
-  List<StoredPoint> listed() throws BackstayException, IOException, InterruptedException {
+  List<StoredPoint> listPoints() throws BackstayException, IOException, InterruptedException {
     SeriesName name = series().name();
     return new PointIndex(attached.bucket())
         .list(name.volume(), _ -> true).points().stream()
-            .filter(one -> one.record().series().equals(name))
+            .filter(point -> point.record().series().equals(name))
             .toList();
   }
 

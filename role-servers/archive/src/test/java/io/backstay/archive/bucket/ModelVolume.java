@@ -77,7 +77,8 @@ final class ModelVolume implements UploadSource {
     long newest = present.lastKey();
     present
         .values()
-        .removeIf(one -> one.gid() != newest && !held.containsValue(one.gid()) && which.test(one));
+        .removeIf(point ->
+            point.gid() != newest && !held.containsValue(point.gid()) && which.test(point));
   }
 
   /** As if the bucket had been away for longer than a hold lasts. */
@@ -123,7 +124,8 @@ final class ModelVolume implements UploadSource {
     assertThat(present)
         .as("the archive's points")
         .containsKeys(point.gid(), base.orElse(point).gid());
-    int[] before = base.map(one -> seeds.get(one.gid())).orElseGet(() -> new int[now.length]);
+    int[] before =
+        base.map(basePoint -> seeds.get(basePoint.gid())).orElseGet(() -> new int[now.length]);
     int[] after = seeds.get(point.gid());
     return new ChangeSource() {
       @Override

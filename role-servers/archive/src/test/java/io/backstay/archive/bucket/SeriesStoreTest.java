@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.EncryptedBucket;
-import io.backstay.bucket.MemoryStore;
+import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PointUploads;
@@ -36,9 +36,9 @@ class SeriesStoreTest {
   private static final Duration LOCK = Duration.ofDays(30);
   private static final int RANGES = 8;
 
-  private final SkippingTime time = new SkippingTime(1);
+  private final TimeSkippingEnv time = new TimeSkippingEnv(1);
   private final AtomicReference<Duration> skew = new AtomicReference<>(Duration.ZERO);
-  private final MemoryStore store = new MemoryStore(() -> time.now().plus(skew.get()));
+  private final MemoryObjectStore store = new MemoryObjectStore(() -> time.now().plus(skew.get()));
   private final ModelVolume volume = new ModelVolume(RANGES, 1024, 0);
   private ModelArchive archive;
   private int seeds;
@@ -125,13 +125,13 @@ class SeriesStoreTest {
           if (request.equals("put") && name.startsWith(EncryptedBucket.RECORDS)) throw outage();
         };
     assertThatThrownBy(archive::upload).hasMessage("down");
-    assertThat(archive.listed()).isEmpty();
+    assertThat(archive.listPoints()).isEmpty();
     archive.disk.powerLoss(new Random(1));
     archive.restart();
     store.faults = (request, _) -> puts.addAndGet(request.equals("put") ? 1 : 0);
     archive.upload();
     assertThat(puts).as("only the record is left to upload").hasValue(1);
-    archive.assertRestores(archive.listed().getFirst());
+    archive.assertRestores(archive.listPoints().getFirst());
   }
 
   @Test
@@ -143,23 +143,23 @@ class SeriesStoreTest {
       volume.cut(time.now(), hour == 5);
     }
     archive.upload();
-    assertThat(archive.listed())
-        .extracting(one -> one.point().gid())
+    assertThat(archive.listPoints())
+        .extracting(point -> point.point().gid())
         .containsExactly(0L, 5L, 23L, 30L);
-    for (StoredPoint point : archive.listed()) archive.assertRestores(point);
+    for (StoredPoint point : archive.listPoints()) archive.assertRestores(point);
   }
 
   @Test
   void aMonthlyPointOutlivesTheOtherPointsOfItsMonth() throws Exception {
     begin(Duration.ZERO);
-    archive.keep(keeping(1, 12));
+    archive.setRetention(keeping(1, 12));
     for (int day = 1; day <= 75; day++) next(Duration.ofDays(1));
-    archive.retain();
+    archive.applyRetention();
     List<StoredPoint> beforeMarch =
-        archive.listed().stream().filter(one -> one.point().gid() < 59).toList();
+        archive.listPoints().stream().filter(point -> point.point().gid() < 59).toList();
     assertThat(beforeMarch)
         .as("the first point, 31 January and 28 February")
-        .extracting(one -> one.point().gid())
+        .extracting(point -> point.point().gid())
         .containsExactly(0L, 30L, 58L);
     for (StoredPoint point : beforeMarch) archive.assertRestores(point);
   }
@@ -172,7 +172,7 @@ class SeriesStoreTest {
     ObjectRef piece = aPiece();
     ObjectRef other =
         objects(EncryptedBucket.PIECES).stream()
-            .filter(one -> one.bytes() == piece.bytes() && !one.equals(piece))
+            .filter(ref -> ref.bytes() == piece.bytes() && !ref.equals(piece))
             .findFirst()
             .orElseThrow();
     ByteBuffer foreign = store.content(other);
@@ -182,9 +182,9 @@ class SeriesStoreTest {
       case "flipped" ->
           store.corrupt(piece, content -> content.put(500, (byte) (content.get(500) ^ 1)));
       case "replaced" -> store.corrupt(piece, _ -> foreign);
-      default -> store.freeze(piece);
+      default -> store.moveToColdStorage(piece);
     }
-    assertThatThrownBy(() -> archive.assertRestores(archive.listed().getLast()))
+    assertThatThrownBy(() -> archive.assertRestores(archive.listPoints().getLast()))
         .isInstanceOf(BucketException.class)
         .hasMessageContaining(piece.name());
     archive.check(1);
@@ -195,9 +195,9 @@ class SeriesStoreTest {
         .as("intact points after a check without a sample")
         .isZero();
     archive.upload();
-    List<StoredPoint> all = archive.listed();
+    List<StoredPoint> all = archive.listPoints();
     StoredPoint damaged =
-        all.stream().filter(one -> one.base().isPresent()).findFirst().orElseThrow();
+        all.stream().filter(point -> point.base().isPresent()).findFirst().orElseThrow();
     assertThat(PointUploads.of(damaged, all).all()).hasSize(2);
     PointUploads.of(damaged, all).downloadAny(archive::assertRestores);
   }
@@ -205,7 +205,7 @@ class SeriesStoreTest {
   @Test
   void nothingIsDeletedWhileTheListingLacksAKnownRecord() throws Exception {
     begin(Duration.ZERO);
-    archive.keep(keeping(1, 0));
+    archive.setRetention(keeping(1, 0));
     for (int month = 0; month < 9; month++) {
       next(Duration.ofDays(31));
       volume.expireHolds();
@@ -214,10 +214,10 @@ class SeriesStoreTest {
     }
     List<ObjectRef> before = objects("");
     store.omits = objects(EncryptedBucket.RECORDS).getFirst()::equals;
-    assertThatThrownBy(archive::retain).hasMessageContaining("listing is incomplete");
+    assertThatThrownBy(archive::applyRetention).hasMessageContaining("listing is incomplete");
     assertThat(objects("")).isEqualTo(before);
     store.omits = _ -> false;
-    archive.retain();
+    archive.applyRetention();
     assertThat(objects("")).hasSizeLessThan(before.size());
   }
 
@@ -225,14 +225,14 @@ class SeriesStoreTest {
   void aLostRecordIsUploadedAgain() throws Exception {
     begin(Duration.ZERO);
     next(Duration.ofHours(1));
-    store.expire(archive.listed().getFirst().object());
-    assertThat(archive.listed()).isEmpty();
+    store.expire(archive.listPoints().getFirst().object());
+    assertThat(archive.listPoints()).isEmpty();
     archive.check(0);
-    archive.assertRestores(archive.listed().getLast());
+    archive.assertRestores(archive.listPoints().getLast());
   }
 
   @Test
-  void anIntruderCanNeitherDeleteNorHideNorReplaceAnOldPointThatIsKept() throws Exception {
+  void anIntruderCanNeitherDeleteNorHideNorReplaceAnOldRetainedPoint() throws Exception {
     begin(LOCK);
     next(Duration.ofHours(1));
     for (int day = 0; day < 100; day++) {
@@ -243,10 +243,10 @@ class SeriesStoreTest {
     for (ObjectRef object : objects("")) {
       store.delete(object);
       store.put(object.name(), UTF_8.encode("forged"), Optional.empty());
-      store.hide(object.name());
+      store.addDeleteMarker(object.name());
     }
-    assertThat(archive.listed()).hasSize(2);
-    for (StoredPoint point : archive.listed()) archive.assertRestores(point);
+    assertThat(archive.listPoints()).hasSize(2);
+    for (StoredPoint point : archive.listPoints()) archive.assertRestores(point);
     assertThat(
             EncryptedBucket.download(
                 store,
@@ -283,29 +283,29 @@ class SeriesStoreTest {
   @Test
   void aReplacedPolicyKeepsItsPointsForAWeek() throws Exception {
     begin(Duration.ZERO);
-    archive.keep(keeping(100, 0));
+    archive.setRetention(keeping(100, 0));
     for (int day = 1; day <= 45; day++) next(Duration.ofDays(1));
-    archive.keep(keeping(1, 0));
-    archive.retain();
+    archive.setRetention(keeping(1, 0));
+    archive.applyRetention();
     assertThat(archive.series().summary().points()).isEqualTo(46);
     time.sleep(Duration.ofDays(8));
-    archive.retain();
+    archive.applyRetention();
     assertThat(archive.series().summary().points()).isLessThan(20);
   }
 
   @Test
   void aDeniedDeletionIsAnErrorAndIsRepeatedLater() throws Exception {
     begin(Duration.ZERO);
-    archive.keep(keeping(1, 12));
+    archive.setRetention(keeping(1, 12));
     for (int day = 1; day <= 45; day++) next(Duration.ofDays(1));
     int before = objects(EncryptedBucket.PIECES).size();
 
     store.allowsDeletion = false;
-    assertThatThrownBy(archive::retain).hasMessageContaining("refuses to delete");
+    assertThatThrownBy(archive::applyRetention).hasMessageContaining("refuses to delete");
 
     store.allowsDeletion = true;
     archive.check(0);
-    archive.retain();
+    archive.applyRetention();
     assertThat(objects(EncryptedBucket.PIECES)).hasSizeLessThan(before);
   }
 
@@ -317,6 +317,6 @@ class SeriesStoreTest {
 
     next(Duration.ofHours(1));
 
-    archive.assertRestores(archive.listed().getLast());
+    archive.assertRestores(archive.listPoints().getLast());
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.retention.RetentionEvaluator;
 import io.backstay.bucket.BucketKey;
-import io.backstay.bucket.MemoryStore;
+import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.PieceUploader;
 import io.backstay.bucket.StoredPoint;
 import io.backstay.model.RemovalDecision;
@@ -42,16 +42,16 @@ class YearOfUploadsIT {
   @ParameterizedTest
   @CsvSource({"0, 7", "12, 14"})
   void theStoredDataStopsGrowing(int monthly, int volumesMax) throws Exception {
-    SkippingTime time = new SkippingTime(1);
+    TimeSkippingEnv time = new TimeSkippingEnv(1);
     Random random = new Random(1);
-    MemoryStore store = new MemoryStore(time::now);
+    MemoryObjectStore store = new MemoryObjectStore(time::now);
     ModelVolume volume = new ModelVolume(BLOCKS, BLOCK_BYTES, 0);
     ModelArchive archive =
         new ModelArchive(
             store, BucketKey.generate(), Duration.ofDays(30), "00000001", volume, time);
     archive.limits = new PieceUploader.Limits(0, 128);
     var policy = new RetentionPolicy(0, Duration.ofDays(2), 0, 30, 0, monthly, 0, ZoneOffset.UTC);
-    archive.keep(policy);
+    archive.setRetention(policy);
     for (int block = 0; block < BLOCKS; block++) volume.write(block, block + 1);
     Map<String, Long> requests = new TreeMap<>();
     store.faults =
@@ -61,7 +61,7 @@ class YearOfUploadsIT {
         };
     DoubleSummaryStatistics stored = new DoubleSummaryStatistics();
     for (int day = 0; day < 365; day++) {
-      archive.open(objects -> {
+      archive.withObjectStore(objects -> {
         for (int upload = 0; upload < UPLOADS_A_DAY; upload++) {
           for (int i = 0; i < CHANGES_A_DAY / UPLOADS_A_DAY; i++)
             volume.write(random.nextInt(BLOCKS), random.nextInt() | 1);
@@ -75,15 +75,15 @@ class YearOfUploadsIT {
         objects.applyRetention(time.now());
       });
       Set<Long> kept = new HashSet<>();
-      for (RemovalDecision one :
+      for (RemovalDecision decision :
           RetentionEvaluator.decide(policy, volume.pointsFrom(0), _ -> false))
-        if (one.isRetained()) kept.add(one.gid());
+        if (decision.isRetained()) kept.add(decision.gid());
       volume.remove(point -> !kept.contains(point.gid()));
       SeriesStore.Summary summary = archive.series().summary();
       stored.accept(
           (summary.neededBytes() + summary.expiredBytes()) / (double) (BLOCKS * BLOCK_BYTES));
     }
-    List<StoredPoint> points = archive.listed();
+    List<StoredPoint> points = archive.listPoints();
     double download =
         points.stream().mapToLong(StoredPoint::downloadBytes).max().orElseThrow()
             / (double) (BLOCKS * BLOCK_BYTES);

@@ -23,16 +23,18 @@ class DiffBlockReaderTest {
 
   private final MemoryDisk disk = new MemoryDisk();
   private final ChainCache memory = new ChainCache();
-  private StoredDiff kept;
+  private StoredDiff storedDiff;
   private DiffBlockReader files;
 
   @BeforeEach
   void openADiffOfManyBlocks() throws IOException {
     DiffStore store = DiffStore.open(disk.directory("/volume"));
-    WrittenHistory history = new WrittenHistory(new Random(1), SECTORS, 1, 0);
+    DiffGenerator history = new DiffGenerator(new Random(1), SECTORS, 1, 0);
     history.write(0, SECTORS, Kind.NORMAL);
-    kept = WrittenHistory.store(store, history.cut());
-    files = new DiffBlockReader(store.pin(List.of(kept)).orElseThrow(), List.of(kept), memory);
+    storedDiff = DiffGenerator.store(store, history.cut());
+    files =
+        new DiffBlockReader(
+            store.pin(List.of(storedDiff)).orElseThrow(), List.of(storedDiff), memory);
     assertThat(blocks()).isGreaterThan(2 * RUN);
   }
 
@@ -43,7 +45,7 @@ class DiffBlockReaderTest {
   }
 
   private int blocks() {
-    return (int) ((kept.fileBytes() + Payload.CHECKSUM_BLOCK - 1) / Payload.CHECKSUM_BLOCK);
+    return (int) ((storedDiff.fileBytes() + Payload.CHECKSUM_BLOCK - 1) / Payload.CHECKSUM_BLOCK);
   }
 
   private void readOn(int block) {
@@ -75,7 +77,8 @@ class DiffBlockReaderTest {
   @Test
   void aPrefetchErrorIsRaisedOnlyWhenTheBlockIsRead() throws IOException {
     files.fetch(new BlockId(0, 0));
-    disk.rot("/volume/diffs/" + kept.diff().fileName(), (RUN + 1) * Payload.CHECKSUM_BLOCK + 5, 3);
+    disk.flipBit(
+        "/volume/diffs/" + storedDiff.diff().fileName(), (RUN + 1) * Payload.CHECKSUM_BLOCK + 5, 3);
     readOn(RUN - 1);
     ByteBuffer into = ByteBuffer.allocate(100);
     assertThat(files.read(0, 5, into).remaining()).isEqualTo(100);

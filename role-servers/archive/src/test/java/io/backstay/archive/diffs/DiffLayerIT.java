@@ -37,14 +37,14 @@ class DiffLayerIT {
     }
   }
 
-  private List<StoredDiff> store(List<WrittenHistory.Sent> sent) throws IOException {
+  private List<StoredDiff> store(List<DiffGenerator.GeneratedDiff> sent) throws IOException {
     return store(store, sent);
   }
 
-  private static List<StoredDiff> store(DiffStore into, List<WrittenHistory.Sent> sent)
+  private static List<StoredDiff> store(DiffStore into, List<DiffGenerator.GeneratedDiff> sent)
       throws IOException {
     List<StoredDiff> chain = new ArrayList<>();
-    for (WrittenHistory.Sent one : sent) chain.add(WrittenHistory.store(into, one));
+    for (DiffGenerator.GeneratedDiff diff : sent) chain.add(DiffGenerator.store(into, diff));
     return chain;
   }
 
@@ -86,15 +86,15 @@ class DiffLayerIT {
   void anImageWithItsDiffsMatchesTheVolume() throws IOException {
     for (long seed = 0; seed < 12; seed++) {
       DiffStore mine = DiffStore.open(disk.directory("/volume-" + seed));
-      WrittenHistory history = new WrittenHistory(new Random(seed), SECTORS, 1, 0);
+      DiffGenerator history = new DiffGenerator(new Random(seed), SECTORS, 1, 0);
       List<StoredDiff> chain = store(mine, history.cuts(12, 30));
       for (int from = 0; from < 10; from += 4) {
         List<StoredDiff> part = chain.subList(from, 12 - from / 5);
         try (DiffLayer layer = DiffLayer.open(mine.pin(part).orElseThrow(), part, memory)) {
           long end = part.getLast().end().gid();
-          assertThat(over(history.at(from), history.at(end).length, layer))
+          assertThat(over(history.imageAt(from), history.imageAt(end).length, layer))
               .as("seed %d from %d to %d", seed, from, end)
-              .isEqualTo(history.at(end));
+              .isEqualTo(history.imageAt(end));
         }
       }
     }
@@ -102,10 +102,10 @@ class DiffLayerIT {
 
   @Test
   void diffsBeyondTheMergeLimitAreReadAsOne() throws IOException {
-    WrittenHistory history = new WrittenHistory(new Random(3), 1000, 1, 0);
+    DiffGenerator history = new DiffGenerator(new Random(3), 1000, 1, 0);
     List<StoredDiff> chain = store(history.cuts(300, 4));
     try (DiffLayer layer = layer(chain)) {
-      assertThat(over(history.at(0), 1000 * 512, layer)).isEqualTo(history.now());
+      assertThat(over(history.imageAt(0), 1000 * 512, layer)).isEqualTo(history.currentImage());
     }
     assertThat(disk.directory("/volume/diffs").list()).noneMatch(name -> name.endsWith(".tmp"));
   }
@@ -116,7 +116,7 @@ class DiffLayerIT {
     List<Throwable> failures = new CopyOnWriteArrayList<>();
     for (int i = 0; i < 6; i++) {
       DiffStore mine = DiffStore.open(disk.directory("/volume-" + i));
-      WrittenHistory history = new WrittenHistory(new Random(i), SECTORS, 1, 0);
+      DiffGenerator history = new DiffGenerator(new Random(i), SECTORS, 1, 0);
       List<StoredDiff> chain = store(mine, history.cuts(10, 40));
       readers.add(
           Thread.ofPlatform()
@@ -124,10 +124,12 @@ class DiffLayerIT {
                 try (DiffLayer layer =
                     DiffLayer.open(mine.pin(chain).orElseThrow(), chain, memory)) {
                   for (int turn = 0; turn < 3; turn++) {
-                    for (int at = 0; at < history.now().length; at += Payload.CHECKSUM_BLOCK)
+                    for (int at = 0;
+                        at < history.currentImage().length;
+                        at += Payload.CHECKSUM_BLOCK)
                       layer.overlay(at, Payload.CHECKSUM_BLOCK).prefetch(Env.system()).close();
-                    assertThat(over(history.at(0), history.now().length, layer))
-                        .isEqualTo(history.now());
+                    assertThat(over(history.imageAt(0), history.currentImage().length, layer))
+                        .isEqualTo(history.currentImage());
                   }
                 } catch (IOException | AssertionError e) {
                   failures.add(e);
@@ -141,18 +143,19 @@ class DiffLayerIT {
 
   @Test
   void aVolumeThatGrewMeanwhileIsReadToItsNewEnd() throws IOException {
-    WrittenHistory history = new WrittenHistory(new Random(4), SECTORS, 1, 0);
-    List<WrittenHistory.Sent> sent = new ArrayList<>(history.cuts(3, 20));
+    DiffGenerator history = new DiffGenerator(new Random(4), SECTORS, 1, 0);
+    List<DiffGenerator.GeneratedDiff> sent = new ArrayList<>(history.cuts(3, 20));
     history.grow(2 * SECTORS);
     sent.addAll(history.cuts(3, 20));
     try (DiffLayer layer = layer(store(sent))) {
-      assertThat(over(history.at(0), 2 * SECTORS * 512, layer)).isEqualTo(history.now());
+      assertThat(over(history.imageAt(0), 2 * SECTORS * 512, layer))
+          .isEqualTo(history.currentImage());
     }
   }
 
   @Test
   void rangesInNoDiffAreSkipped() throws IOException {
-    WrittenHistory history = new WrittenHistory(new Random(5), SECTORS, 1, 0);
+    DiffGenerator history = new DiffGenerator(new Random(5), SECTORS, 1, 0);
     history.write(5000, 7, io.backstay.wdiff.DiffRecord.Kind.DISCARD);
     try (DiffLayer layer = layer(store(List.of(history.cut())))) {
       assertThat(layer.nextCovered(0)).contains(5000L * 512);
@@ -172,35 +175,36 @@ class DiffLayerIT {
 
   @Test
   void anyFlippedBitInAWdiffIsDetectedBeforeUseRuleX3() throws IOException {
-    WrittenHistory history = new WrittenHistory(new Random(6), SECTORS, 1, 0);
+    DiffGenerator history = new DiffGenerator(new Random(6), SECTORS, 1, 0);
     StoredDiff kept = store(history.cuts(1, 60)).getFirst();
     String path = "/volume/diffs/" + kept.diff().fileName();
     Random random = new Random(7);
     for (int i = 0; i < 60; i++) {
       long at = random.nextLong(kept.fileBytes());
       int bit = random.nextInt(8);
-      disk.rot(path, at, bit);
+      disk.flipBit(path, at, bit);
       assertThatThrownBy(
               () -> {
                 try (DiffLayer layer = layer(List.of(kept))) {
-                  assertThat(over(history.at(0), SECTORS * 512, layer)).isEqualTo(history.now());
+                  assertThat(over(history.imageAt(0), SECTORS * 512, layer))
+                      .isEqualTo(history.currentImage());
                   // The damaged bit was not read: it is in the last pack, or after the end.
                   throw new DamagedDiffException(kept, at, "not read");
                 }
               })
           .as("bit %d of byte %d", bit, at)
           .isInstanceOf(DamagedDiffException.class);
-      disk.rot(path, at, bit);
+      disk.flipBit(path, at, bit);
     }
   }
 
   @Test
   void theDiffsOfALayerStayReadableWhenTheyAreReplaced() throws IOException {
-    WrittenHistory history = new WrittenHistory(new Random(8), SECTORS, 1, 0);
+    DiffGenerator history = new DiffGenerator(new Random(8), SECTORS, 1, 0);
     List<StoredDiff> chain = store(history.cuts(6, 30));
     try (DiffLayer layer = layer(chain)) {
       store.deleteUpTo(4, "image |4|");
-      assertThat(over(history.at(0), SECTORS * 512, layer)).isEqualTo(history.now());
+      assertThat(over(history.imageAt(0), SECTORS * 512, layer)).isEqualTo(history.currentImage());
     }
     assertThat(store.all()).hasSize(2);
     assertThat(disk.directory("/volume/diffs").list()).hasSize(2 * 2 + 1);

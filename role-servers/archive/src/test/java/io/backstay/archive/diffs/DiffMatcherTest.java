@@ -1,13 +1,13 @@
 package io.backstay.archive.diffs;
 
-import static io.backstay.archive.diffs.SomeDiffs.*;
+import static io.backstay.archive.diffs.SampleDiffs.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.diff.DiffDraft;
 import io.backstay.model.Cut;
 import io.backstay.seam.BufferPool;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,14 +16,16 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Rule X2: how an offered diff is recognised. */
-class DiffMatcherTest extends DiffsOnDisk {
+class DiffMatcherTest extends DiffStoreFixture {
   /** A diff with lsids that another log could have. */
   private static DiffSidecar other(long from, long to, long beginLsid, long endLsid) {
     Cut begin = cut(from);
     Cut end = cut(to);
     return sidecar(
-        Brief.cut(1, beginLsid, from, begin.time(), begin.firstWrite(), false, begin.label()),
-        List.of(Brief.cut(1, endLsid, to, end.time(), end.firstWrite(), false, end.label())),
+        RecordFixtures.cut(
+            1, beginLsid, from, begin.time(), begin.firstWrite(), false, begin.label()),
+        List.of(
+            RecordFixtures.cut(1, endLsid, to, end.time(), end.firstWrite(), false, end.label())),
         content(from, to));
   }
 
@@ -31,7 +33,7 @@ class DiffMatcherTest extends DiffsOnDisk {
   private static DiffSidecar later(long from, long to) {
     Cut end = cut(to);
     Cut anHourLater =
-        Brief.cut(
+        RecordFixtures.cut(
             1,
             end.lsid(),
             to,
@@ -39,7 +41,7 @@ class DiffMatcherTest extends DiffsOnDisk {
             Optional.empty(),
             false,
             Optional.empty());
-    return SomeDiffs.sidecar(cut(from), List.of(anHourLater), content(from, to));
+    return SampleDiffs.sidecar(cut(from), List.of(anHourLater), content(from, to));
   }
 
   @Test
@@ -50,7 +52,7 @@ class DiffMatcherTest extends DiffsOnDisk {
       assertThatThrownBy(() -> store.commit(draft, other(5, 6, 50, 61), true))
           .isInstanceOf(IOException.class);
     }
-    assertThat(openAgain().sidecar(store.all().getFirst())).isEqualTo(sidecar(5, 6));
+    assertThat(crashAndReopen().sidecar(store.all().getFirst())).isEqualTo(sidecar(5, 6));
   }
 
   @Test
@@ -97,7 +99,7 @@ class DiffMatcherTest extends DiffsOnDisk {
    */
   private DiffPresence ask(Cut here, Cut offered) throws IOException {
     for (String name : files().list()) files().delete(name);
-    openAgain();
+    crashAndReopen();
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content(5, 6)));
       store.commit(draft, sidecar(cut(5), List.of(here), content(5, 6)), true);
@@ -164,7 +166,7 @@ class DiffMatcherTest extends DiffsOnDisk {
     add(store, 5, 6);
     add(store, 6, 9);
     assertThat(store.deleteUpTo(9, "image |9|")).isEqualTo(2);
-    openAgain();
+    crashAndReopen();
     assertThat(files().list()).containsExactly("applied-cuts");
     assertThat(store.matcher().match(sidecar(7, 8), List.of(cut(9))))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
@@ -181,7 +183,7 @@ class DiffMatcherTest extends DiffsOnDisk {
     try (var file = files().openForAppend("applied-cuts")) {
       file.append(ByteBuffer.wrap(new byte[7]));
     }
-    add(openAgain(), 6, 7);
+    add(crashAndReopen(), 6, 7);
     store.deleteUpTo(7, "image |7|");
     assertThat(store.matcher().match(other(6, 7, 60, 71), List.of(cut(7))))
         .isInstanceOf(DiffPresence.Conflict.class);

@@ -64,8 +64,10 @@ class DiffSetIT {
       long from = random.nextInt(400);
       long to = from + random.nextInt(200);
       assertSelects(
-          set.all().touching(from, to), it -> it.begin().gid() <= to && it.end().gid() >= from);
-      assertSelects(set.all().within(from, to), it -> it.fromGid() >= from && it.toGid() <= to);
+          set.all().touching(from, to),
+          diff -> diff.begin().gid() <= to && diff.end().gid() >= from);
+      assertSelects(
+          set.all().within(from, to), diff -> diff.fromGid() >= from && diff.toGid() <= to);
       Snap base = new Snap(from, from + (random.nextBoolean() ? 0 : random.nextInt(30)));
       List<Diff> expected =
           ReferenceChain.within(base, model.values().stream().map(StoredDiff::diff).toList(), to);

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import static io.backstay.archive.diffs.SomeDiffs.*;
+import static io.backstay.archive.diffs.SampleDiffs.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Rule X3: how a volume's diffs are stored. Rule X2: how an offered diff is recognised. */
-class DiffStoreIT extends DiffsOnDisk {
+class DiffStoreIT extends DiffStoreFixture {
   private static List<String> gids(DiffStore store) {
     return store.all().stream().map(kept -> kept.diff().gids()).toList();
   }
@@ -28,7 +28,7 @@ class DiffStoreIT extends DiffsOnDisk {
   @Test
   void aDiffIsFoundByTheNextProcessAsItWasCommitted() throws IOException {
     StoredDiff kept = add(store, 5, 6);
-    assertThat(openAgain().all()).containsExactly(kept);
+    assertThat(crashAndReopen().all()).containsExactly(kept);
     assertThat(store.sidecar(kept)).isEqualTo(sidecar(5, 6));
     assertThat(files().list()).containsExactly("1-5-6.side", "20261121080030-M--5-6.wdiff");
   }
@@ -49,7 +49,7 @@ class DiffStoreIT extends DiffsOnDisk {
     }
     assertThat(files().list()).isEmpty();
     store.createDraft(BufferPool.allocateAligned(8192)).write(ByteBuffer.wrap(content(5, 6)));
-    assertThat(openAgain().all()).isEmpty();
+    assertThat(crashAndReopen().all()).isEmpty();
     assertThat(files().list()).isEmpty();
   }
 
@@ -102,7 +102,7 @@ class DiffStoreIT extends DiffsOnDisk {
     }
     disk.beforeEachOperation(operation -> {});
     if (power) disk.powerLoss(new Random(seed));
-    else disk.processDeath();
+    else disk.killProcess();
     DiffStore after = DiffStore.open(disk.directory(VOLUME));
     String how = "power %s seed %d at %d".formatted(power, seed, crashAt);
     assertThat(gids(after)).as(how).containsAll(notified);
@@ -119,7 +119,7 @@ class DiffStoreIT extends DiffsOnDisk {
     disk.beforeEachOperation(operation -> {
       if (operations.incrementAndGet() != at) return;
       if (power) disk.powerLoss(new Random(seed));
-      else disk.processDeath();
+      else disk.killProcess();
     });
   }
 
@@ -213,7 +213,7 @@ class DiffStoreIT extends DiffsOnDisk {
     assertThat(store.setKept(6, true)).isTrue();
     assertThatThrownBy(() -> merge(store, parts))
         .hasMessageContaining("has since been marked to be kept");
-    assertThat(gids(openAgain())).containsExactly("5-6", "6-7", "7-8");
+    assertThat(gids(crashAndReopen())).containsExactly("5-6", "6-7", "7-8");
   }
 
   @Test
@@ -222,7 +222,7 @@ class DiffStoreIT extends DiffsOnDisk {
     List<StoredDiff> parts = store.all();
     assertThat(store.setKept(5, true)).isTrue();
     merge(store, parts);
-    assertThat(openAgain().all().getFirst().diff().mergeable()).isFalse();
+    assertThat(crashAndReopen().all().getFirst().diff().mergeable()).isFalse();
   }
 
   @Test
@@ -257,7 +257,7 @@ class DiffStoreIT extends DiffsOnDisk {
     add(store, 5, 6);
     add(store, 6, 7);
     files().delete("1-5-6.side");
-    openAgain();
+    crashAndReopen();
     assertThat(gids(store)).containsExactly("6-7");
     assertThat(store.excludedDiffs()).singleElement().asString().contains("no sidecar");
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
@@ -272,14 +272,14 @@ class DiffStoreIT extends DiffsOnDisk {
     add(store, 5, 6);
     add(store, 6, 7);
     disk.failReads(VOLUME + "/diffs/1-5-6.side", 0, Long.MAX_VALUE);
-    openAgain();
+    crashAndReopen();
     long version = store.version();
     for (int i = 0; i < 2; i++) {
       assertThat(gids(store)).containsExactly("6-7");
       assertThat(store.excludedDiffs()).singleElement().asString().contains("Input/output error");
       assertThat(store.retryUnreadable()).isTrue();
     }
-    disk.healFaults();
+    disk.clearFaults();
     assertThat(store.retryUnreadable()).isFalse();
     assertThat(gids(store)).containsExactly("5-6", "6-7");
     assertThat(store.excludedDiffs()).isEmpty();
@@ -290,11 +290,11 @@ class DiffStoreIT extends DiffsOnDisk {
   void aDamagedSidecarIsReportedAndItsWdiffLeftInPlace() throws IOException {
     add(store, 5, 6);
     String sidecar = VOLUME + "/diffs/1-5-6.side";
-    disk.rot(sidecar, 40, 3);
-    openAgain();
+    disk.flipBit(sidecar, 40, 3);
+    crashAndReopen();
     assertThat(store.all()).as("there is a second copy").hasSize(1);
-    disk.rot(sidecar, files().sizeBytes("1-5-6.side") - 40, 3);
-    openAgain();
+    disk.flipBit(sidecar, files().sizeBytes("1-5-6.side") - 40, 3);
+    crashAndReopen();
     assertThat(store.all()).isEmpty();
     assertThat(store.excludedDiffs()).singleElement().asString().contains("checksum");
     assertThat(files().list()).hasSize(2);

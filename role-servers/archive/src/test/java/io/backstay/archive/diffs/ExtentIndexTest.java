@@ -155,7 +155,7 @@ class ExtentIndexTest {
   @Test
   void aCorruptPageIsDetected() throws IOException {
     try (ExtentIndex index = index(stream(List.of(data(1, 1, 0, 1, 0))))) {
-      disk.rot("/diffs/index.tmp", 24, 3);
+      disk.flipBit("/diffs/index.tmp", 24, 3);
       assertThatThrownBy(() -> index.extentsWithin(0, 10))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("is damaged");

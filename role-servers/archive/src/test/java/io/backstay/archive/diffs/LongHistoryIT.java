@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LongHistoryIT {
   private static final int POINTS = 2200;
   private static final int MIB = 1 << 20;
-  private static final AgedVolume AGED = new AgedVolume(POINTS, 16 * MIB, SomeDiffs.BEGIN);
+  private static final AgedVolume AGED = new AgedVolume(POINTS, 16 * MIB, SampleDiffs.BEGIN);
   private static final MemoryDisk UNINDEXED = new MemoryDisk();
   private static MemoryDisk indexed;
 
@@ -58,7 +58,7 @@ class LongHistoryIT {
   }
 
   private DiffStore open() throws IOException {
-    disk.processDeath();
+    disk.killProcess();
     store = DiffStore.open(disk.directory("/volume"), Optional.empty(), memory);
     return store;
   }
@@ -85,7 +85,7 @@ class LongHistoryIT {
 
   /** Reads as a restore does. The first image has only zeroes. */
   private static void assertIsRight(DiffLayer layer, long gid) throws IOException {
-    AgedVolume.State state = AGED.at(gid);
+    AgedVolume.State state = AGED.contentAt(gid);
     ByteBuffer range = BufferPool.allocateAligned(MIB);
     for (long at = 0; at < AGED.sizeBytes(); at += MIB) {
       DiffLayer.Overlay overlay = layer.overlay(at, MIB);
@@ -169,8 +169,8 @@ class LongHistoryIT {
         case DELETED -> index().delete(name);
         case EMPTY -> index().writeAtomically(name, new byte[0]);
         case TRUNCATED -> index().writeAtomically(name, Arrays.copyOf(bytes, bytes.length / 2));
-        case FIRST_BYTES -> disk.rot(path, 30, 2);
-        case LAST_BYTES -> disk.rot(path, bytes.length - 5, 2);
+        case FIRST_BYTES -> disk.flipBit(path, 30, 2);
+        case LAST_BYTES -> disk.flipBit(path, bytes.length - 5, 2);
         case EXCHANGED -> index().writeAtomically(name, previous);
       }
       previous = bytes;
@@ -202,14 +202,14 @@ class LongHistoryIT {
     store.deleteDiffs(store.all().endingBetween(2150, Long.MAX_VALUE), "nothing");
     List<StoredDiff> now = List.copyOf(store.all());
     files().delete("index");
-    for (var one : old.entrySet())
-      files().child("index").writeAtomically(one.getKey(), one.getValue());
+    for (var entry : old.entrySet())
+      files().child("index").writeAtomically(entry.getKey(), entry.getValue());
     assertThat(open().all()).isEqualTo(now);
     assertPointIsRight(2150);
   }
 
   private void merge(long from, long to) throws IOException {
-    WrittenHistory.Sent merged = AGED.diff("vol0", 1, List.of("a0"), from, to);
+    DiffGenerator.GeneratedDiff merged = AGED.diff("vol0", 1, List.of("a0"), from, to);
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(merged.wdiff()));
       store.replace(List.copyOf(store.all().within(from, to)), draft, merged.sidecar());
@@ -278,7 +278,7 @@ class LongHistoryIT {
 
   @Test
   void aLossOfPowerAtAnyStepOfIndexingIsHarmless() throws IOException {
-    AgedVolume small = new AgedVolume(100, 16 * MIB, SomeDiffs.BEGIN);
+    AgedVolume small = new AgedVolume(100, 16 * MIB, SampleDiffs.BEGIN);
     MemoryDisk start = new MemoryDisk();
     small.writeDiffs(start.directory("/volume"), "vol0", 1, List.of("a0"));
     boolean died = true;
@@ -289,7 +289,8 @@ class LongHistoryIT {
       try (DiffLayer layer = layer(small.lastGid())) {
         ByteBuffer range = BufferPool.allocateAligned(MIB);
         layer.overlay(0, MIB).copyInto(range);
-        assertThat(range).isEqualTo(ByteBuffer.wrap(small.at(small.lastGid()).bytes(0, MIB)));
+        assertThat(range)
+            .isEqualTo(ByteBuffer.wrap(small.contentAt(small.lastGid()).bytes(0, MIB)));
       }
     }
   }

@@ -119,60 +119,61 @@ class SharedCacheTest {
   @Test
   void anEntryInUseIsReleasedWhenItsLastUserLeaves() throws IOException {
     List<String> back = new ArrayList<>();
-    SharedCache<Integer, String> lent = new SharedCache<>(10, String::length, back::add);
-    lent.withValue(
+    SharedCache<Integer, String> releasingCache = new SharedCache<>(10, String::length, back::add);
+    releasingCache.withValue(
         1,
         () -> "first",
         outer -> {
           try {
-            lent.withValue(1, () -> "never", inner -> assertThat(inner).isEqualTo("first"));
-            lent.get(2, () -> "second");
+            releasingCache.withValue(
+                1, () -> "never", inner -> assertThat(inner).isEqualTo("first"));
+            releasingCache.get(2, () -> "second");
           } catch (IOException e) {
             throw new AssertionError(e);
           }
-          assertThat(lent.isCached(1)).isFalse();
+          assertThat(releasingCache.isCached(1)).isFalse();
           assertThat(back).isEmpty();
         });
     assertThat(back).containsExactly("first");
-    lent.invalidateIf(key -> true);
+    releasingCache.invalidateIf(key -> true);
     assertThat(back).containsExactly("first", "second");
   }
 
   @Test
   void anEntryDroppedWhileLoadingIsReleasedOnceLoaded() throws IOException {
     List<String> back = new ArrayList<>();
-    SharedCache<Integer, String> lent = new SharedCache<>(100, String::length, back::add);
-    lent.prefetch(
+    SharedCache<Integer, String> releasingCache = new SharedCache<>(100, String::length, back::add);
+    releasingCache.prefetch(
         List.of(1, 2, 3),
         number -> {
-          lent.invalidateIf(key -> key < 3);
+          releasingCache.invalidateIf(key -> key < 3);
           return List.of("one", "two", "three");
         });
     assertThat(back).containsExactly("one", "two");
-    lent.withValue(
+    releasingCache.withValue(
         4,
         () -> {
-          lent.invalidateIf(key -> key == 4);
+          releasingCache.invalidateIf(key -> key == 4);
           return "four";
         },
         value -> assertThat(back).doesNotContain("four"));
     assertThat(back).containsExactly("one", "two", "four");
-    assertThat(lent.isCached(3)).isTrue();
+    assertThat(releasingCache.isCached(3)).isTrue();
   }
 
   @Test
   void anEntryThatFailedToLoadIsNotReleased() {
     List<String> back = new ArrayList<>();
-    SharedCache<Integer, String> lent = new SharedCache<>(100, String::length, back::add);
+    SharedCache<Integer, String> releasingCache = new SharedCache<>(100, String::length, back::add);
     assertThatThrownBy(() ->
-            lent.withValue(
+            releasingCache.withValue(
                 1,
                 () -> {
                   throw new IOException("a disk");
                 },
                 value -> {}))
         .hasMessage("a disk");
-    lent.invalidateIf(key -> true);
+    releasingCache.invalidateIf(key -> true);
     assertThat(back).isEmpty();
   }
 }

@@ -15,7 +15,7 @@ class ChangeMapPageTest {
   }
 
   /** A buffer with old data, as in the servers. */
-  private static ByteBuffer space() {
+  private static ByteBuffer dirtyBuffer() {
     ByteBuffer space = ByteBuffer.allocate(4096);
     while (space.hasRemaining()) space.put((byte) 0x55);
     return space;
@@ -29,7 +29,7 @@ class ChangeMapPageTest {
 
   @Test
   void theBytesMatchTheExpectedLayout() {
-    byte[] bytes = bytes(page().encode(space()));
+    byte[] bytes = bytes(page().encode(dirtyBuffer()));
     assertThat(bytes).hasSize(4096);
     String head = HexFormat.of().formatHex(bytes, 0, 72);
     assertThat(head)
@@ -46,16 +46,16 @@ class ChangeMapPageTest {
 
   @Test
   void writtenDataIsReadBack() {
-    ChangeMapPage read = ChangeMapPage.decode(page().encode(space()), 3).orElseThrow();
+    ChangeMapPage read = ChangeMapPage.decode(page().encode(dirtyBuffer()), 3).orElseThrow();
     assertThat(read.sequence()).isEqualTo(0x1122);
     assertThat(read.blocks()).isEqualTo(page().blocks());
   }
 
   @Test
   void aPageWithAWrongNumberOrAWrongByteIsInvalid() {
-    assertThat(ChangeMapPage.decode(page().encode(space()), 2)).isEmpty();
+    assertThat(ChangeMapPage.decode(page().encode(dirtyBuffer()), 2)).isEmpty();
     for (int at = 0; at < 4096; at += 5) {
-      byte[] bytes = bytes(page().encode(space()));
+      byte[] bytes = bytes(page().encode(dirtyBuffer()));
       bytes[at] ^= 4;
       assertThat(ChangeMapPage.decode(ByteBuffer.wrap(bytes), 3)).as("byte %d", at).isEmpty();
     }

@@ -14,52 +14,52 @@ import org.junit.jupiter.api.Test;
 
 /** Client writes on top of a point, and their state after various failures. */
 class CopyOnWriteLayerTest {
-  private final LayerGround ground = new LayerGround(new MemoryDisk());
+  private final CopyOnWriteFixture fixture = new CopyOnWriteFixture(new MemoryDisk());
 
   @BeforeEach
   void open() throws IOException {
-    ground.create();
-    ground.open();
+    fixture.create();
+    fixture.open();
   }
 
   @Test
   void aPartiallyWrittenBlockKeepsTheRestOfThePointsData() throws IOException {
-    ground.write(4096 + 512, 512);
-    ground.write(3 * 4096 + 1024, 4 * 4096);
-    ground.check();
-    assertThat(ground.changed(0)).isFalse();
-    assertThat(ground.changed(1)).isTrue();
-    assertThat(ground.changed(2)).isFalse();
-    for (int block = 3; block < 8; block++) assertThat(ground.changed(block)).isTrue();
-    assertThat(ground.changed(8)).isFalse();
+    fixture.write(4096 + 512, 512);
+    fixture.write(3 * 4096 + 1024, 4 * 4096);
+    fixture.check();
+    assertThat(fixture.isChanged(0)).isFalse();
+    assertThat(fixture.isChanged(1)).isTrue();
+    assertThat(fixture.isChanged(2)).isFalse();
+    for (int block = 3; block < 8; block++) assertThat(fixture.isChanged(block)).isTrue();
+    assertThat(fixture.isChanged(8)).isFalse();
   }
 
   @Test
   void theLastBlockMayBeShorter() throws IOException {
-    ground.write(LayerGround.SIZE_BYTES - 512, 512);
-    ground.check();
-    ground.trim(LayerGround.SIZE_BYTES - 1024, 1024);
-    ground.check();
+    fixture.write(CopyOnWriteFixture.SIZE_BYTES - 512, 512);
+    fixture.check();
+    fixture.trim(CopyOnWriteFixture.SIZE_BYTES - 1024, 1024);
+    fixture.check();
   }
 
   /** Rule L7. */
   @Test
   void trimmedOrZeroedRangesReadAsZeroesEvenOverThePointsData() throws IOException {
-    ground.trim(512, 3 * 4096);
-    ground.writeZeroes(6 * 4096 - 512, 1024);
-    ground.check();
-    ground.write(4096, 512);
-    ground.check();
+    fixture.trim(512, 3 * 4096);
+    fixture.writeZeroes(6 * 4096 - 512, 1024);
+    fixture.check();
+    fixture.write(4096, 512);
+    fixture.check();
   }
 
   @Test
   void unflushedWritesSurviveAProcessCrash() throws IOException {
     Random random = new Random(3);
     for (int life = 0; life < 10; life++) {
-      for (int i = 0; i < 20; i++) ground.change(random);
-      ground.processDeath();
-      ground.open();
-      ground.check();
+      for (int i = 0; i < 20; i++) fixture.changeRandomly(random);
+      fixture.processDeath();
+      fixture.open();
+      fixture.check();
     }
   }
 
@@ -67,11 +67,11 @@ class CopyOnWriteLayerTest {
   void flushedWritesSurviveAPowerLoss() throws IOException {
     Random random = new Random(4);
     for (int life = 0; life < 30; life++) {
-      for (int i = 0; i < 20; i++) ground.change(random);
-      ground.flush();
-      ground.powerLoss(random);
-      ground.open();
-      ground.check();
+      for (int i = 0; i < 20; i++) fixture.changeRandomly(random);
+      fixture.flush();
+      fixture.powerLoss(random);
+      fixture.open();
+      fixture.check();
     }
   }
 
@@ -79,67 +79,67 @@ class CopyOnWriteLayerTest {
   @Test
   void aFailedFlushStopsWritesAndTheNextProcessServesNothing() throws IOException {
     for (String failing : new String[] {"data", "map"}) {
-      ground.create();
-      ground.open();
-      ground.write(0, 8192);
-      ground.flush();
-      ground.write(16384, 4096);
-      ground.disk().failNextFlush(LayerGround.PATH + "/" + failing);
-      assertThatThrownBy(ground::flush).hasMessageContaining("cannot flush");
-      assertThatThrownBy(ground::flush).as("not retried").hasMessageContaining("failed before");
-      assertThatThrownBy(() -> ground.write(0, 512)).hasMessageContaining("failed before");
-      ground.processDeath();
-      assertThatThrownBy(ground::open).hasMessageContaining("close the export");
-      ground.powerLoss(new Random(5));
-      ground.open();
-      ground.check();
+      fixture.create();
+      fixture.open();
+      fixture.write(0, 8192);
+      fixture.flush();
+      fixture.write(16384, 4096);
+      fixture.disk().failNextFlush(CopyOnWriteFixture.PATH + "/" + failing);
+      assertThatThrownBy(fixture::flush).hasMessageContaining("cannot flush");
+      assertThatThrownBy(fixture::flush).as("not retried").hasMessageContaining("failed before");
+      assertThatThrownBy(() -> fixture.write(0, 512)).hasMessageContaining("failed before");
+      fixture.processDeath();
+      assertThatThrownBy(fixture::open).hasMessageContaining("close the export");
+      fixture.powerLoss(new Random(5));
+      fixture.open();
+      fixture.check();
     }
   }
 
   @Test
   void aFullDiskRefusesAWriteAndKeepsEarlierWrites() throws IOException {
-    ground.write(0, 4096);
-    ground.disk().capacity(0);
-    assertThatThrownBy(() -> ground.write(20480, 4096)).isInstanceOf(NoSpaceException.class);
-    ground.check();
-    ground.disk().capacity(Long.MAX_VALUE);
-    ground.write(20480, 4096);
-    ground.flush();
-    ground.check();
+    fixture.write(0, 4096);
+    fixture.disk().capacity(0);
+    assertThatThrownBy(() -> fixture.write(20480, 4096)).isInstanceOf(NoSpaceException.class);
+    fixture.check();
+    fixture.disk().capacity(Long.MAX_VALUE);
+    fixture.write(20480, 4096);
+    fixture.flush();
+    fixture.check();
   }
 
   @Test
   void aFlushThatHitAFullDiskIsRetriedAndNothingIsTorn() throws IOException {
     Random random = new Random(6);
     for (int i = 0; i < 40; i++) {
-      ground.create();
-      ground.open();
+      fixture.create();
+      fixture.open();
       for (int block = 0; block < 8; block++) {
-        ground.write(block * 4096L, 4096);
-        ground.write(LayerGround.SECOND_PAGE + block * 4096L, 4096);
+        fixture.write(block * 4096L, 4096);
+        fixture.write(CopyOnWriteFixture.SECOND_PAGE + block * 4096L, 4096);
         if (random.nextBoolean()) {
-          ground.disk().failWrites(LayerGround.PATH + "/map", 8192, 16384);
-          assertThatThrownBy(ground::flush).isInstanceOf(IOException.class);
-          ground.disk().healFaults();
+          fixture.disk().failWrites(CopyOnWriteFixture.PATH + "/map", 8192, 16384);
+          assertThatThrownBy(fixture::flush).isInstanceOf(IOException.class);
+          fixture.disk().clearFaults();
         }
-        if (random.nextBoolean()) ground.flush();
+        if (random.nextBoolean()) fixture.flush();
       }
-      ground.powerLoss(random);
-      ground.open();
-      ground.check();
+      fixture.powerLoss(random);
+      fixture.open();
+      fixture.check();
     }
   }
 
   @Test
   void missingOrTruncatedFilesAreNotServed() throws IOException {
     for (String file : List.of("live", "map", "data")) {
-      ground.processDeath();
-      Directory files = ground.disk().directory(LayerGround.PATH);
+      fixture.processDeath();
+      Directory files = fixture.disk().directory(CopyOnWriteFixture.PATH);
       files.delete(file);
       files.createDevice(file, 1 << 20).close();
-      assertThatThrownBy(ground::open).hasMessageContaining(file + " has 1048576 bytes");
+      assertThatThrownBy(fixture::open).hasMessageContaining(file + " has 1048576 bytes");
     }
-    ground.disk().directory(LayerGround.PATH).delete("data");
-    assertThatThrownBy(ground::open).hasMessageContaining("data is missing");
+    fixture.disk().directory(CopyOnWriteFixture.PATH).delete("data");
+    assertThatThrownBy(fixture::open).hasMessageContaining("data is missing");
   }
 }

@@ -85,7 +85,7 @@ class DurableChangeMapFileTest {
     write(1);
     file.flush();
     write(2);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertThat(version()).isEqualTo(2);
     write(3);
@@ -100,7 +100,7 @@ class DurableChangeMapFileTest {
     write(2);
     disk.failNextFlush("/state/map");
     assertThatThrownBy(file::flush).isInstanceOf(IOException.class);
-    disk.processDeath();
+    disk.killProcess();
     open();
     write(3);
     assertThat(versionAfterLossOfPower()).isIn(2, 3);

@@ -14,7 +14,7 @@ final class MemoryPoint implements PointReader {
   final AtomicInteger reads = new AtomicInteger();
   private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
-  private boolean shut;
+  private boolean blockReads;
   private boolean failing;
   private int waiting;
   private int waitingMax;
@@ -38,21 +38,21 @@ final class MemoryPoint implements PointReader {
   }
 
   /** Delays all reads from now on. */
-  void shut() {
+  void blockReads() {
     set(true, false);
   }
 
-  void open() {
+  void unblockReads() {
     set(false, false);
   }
 
-  void fail() {
+  void failReads() {
     set(false, true);
   }
 
   private void set(boolean shutNow, boolean failingNow) {
     try (var _ = lock.acquire()) {
-      shut = shutNow;
+      blockReads = shutNow;
       failing = failingNow;
       changed.signalAll();
     }
@@ -82,7 +82,7 @@ final class MemoryPoint implements PointReader {
       waiting++;
       waitingMax = Math.max(waitingMax, waiting);
       changed.signalAll();
-      while (shut) changed.awaitUninterruptibly();
+      while (blockReads) changed.awaitUninterruptibly();
       waiting--;
       if (failing) throw new IOException("a test's page is damaged");
     }

@@ -2,9 +2,9 @@ package io.backstay.archive.export;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.WaitingClient;
 import io.backstay.seam.Env;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -23,7 +23,7 @@ class PageCacheTest {
   private final PageCache cache = new PageCache(24);
   private final CachedPointReader cached = cached("x", point);
   private final Export export = new ReadOnlyExport("x", "a test's", cached);
-  private final WaitingClient client = new WaitingClient(export);
+  private final BlockingExportClient client = new BlockingExportClient(export);
 
   private CachedPointReader cached(String name, MemoryPoint of) {
     return new CachedPointReader(name, of, cache, new ExportExecutor(Env.system(), name, READERS));
@@ -58,7 +58,7 @@ class PageCacheTest {
 
   @Test
   void readersOfTheSamePageShareOneRead() {
-    point.shut();
+    point.blockReads();
     List<CompletableFuture<Integer>> answers = new ArrayList<>();
     List<ByteBuffer> pieces = new ArrayList<>();
     for (int i = 0; i < 10; i++) {
@@ -66,7 +66,7 @@ class PageCacheTest {
       answers.add(read(9L * PAGE + i * 512L, pieces.getLast()));
     }
     point.awaitWaiting(1);
-    point.open();
+    point.unblockReads();
     for (int i = 0; i < 10; i++) {
       assertThat(answers.get(i).join()).isEqualTo(Export.DONE);
       byte[] got = new byte[512];
@@ -78,20 +78,20 @@ class PageCacheTest {
 
   @Test
   void theNumberOfReadingThreadsIsBounded() {
-    point.shut();
+    point.blockReads();
     List<CompletableFuture<Integer>> answers = new ArrayList<>();
     for (int i = 0; i < 20; i++) answers.add(read(2L * i * PAGE, ByteBuffer.allocateDirect(512)));
     point.awaitWaiting(READERS);
-    point.open();
+    point.unblockReads();
     answers.forEach(CompletableFuture::join);
     assertThat(point.waitingMax()).isEqualTo(READERS);
   }
 
   @Test
   void anUnreadablePageIsAnErrorAndIsRetried() {
-    point.fail();
+    point.failReads();
     assertThat(read(0, ByteBuffer.allocateDirect(2 * PAGE)).join()).isEqualTo(Errno.EIO);
-    point.open();
+    point.unblockReads();
     assertThat(client.read(0, 2 * PAGE)).isEqualTo(point.bytes(0, 2 * PAGE));
   }
 
@@ -132,7 +132,7 @@ class PageCacheTest {
   void aClosedPointReleasesItsMemoryToTheOthers() throws Exception {
     MemoryPoint other = MemoryPoint.random(SIZE, 2);
     CachedPointReader second = cached("y", other);
-    new WaitingClient(new ReadOnlyExport("y", "", second)).read(0, 24 * PAGE);
+    new BlockingExportClient(new ReadOnlyExport("y", "", second)).read(0, 24 * PAGE);
     second.close();
     assertThat(other.closed).isTrue();
     assertThat(client.read(0, 30 * PAGE)).isEqualTo(point.bytes(0, 30 * PAGE));

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.ExportEndpoint;
 import io.backstay.nbd.MemoryEndpoint;
-import io.backstay.nbd.WaitingClient;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
 import io.backstay.server.CrashLoopBreaker;
@@ -38,7 +38,7 @@ class PointExportRegistryTest {
       new Command.OpenExport("vol0", 7, "writing", true);
 
   private final MemoryDisk disk = new MemoryDisk();
-  private LendingArchive archive = new LendingArchive(disk);
+  private FakePointProvider archive = new FakePointProvider(disk);
   private MemoryEndpoint endpoint;
   private Env env = Env.system();
   private PointExportRegistry exports;
@@ -56,7 +56,7 @@ class PointExportRegistryTest {
         new PointExportRegistry(
             disk.directory("/state"),
             disk.devices(),
-            disk.sharedMemories(),
+            disk.sharedMemoryStore(),
             env,
             at,
             crashes,
@@ -65,9 +65,9 @@ class PointExportRegistryTest {
     exports.start();
   }
 
-  private WaitingClient client(String name) {
+  private BlockingExportClient client(String name) {
     while (endpoint.export(name) == null) Thread.onSpinWait();
-    return new WaitingClient(endpoint.export(name));
+    return new BlockingExportClient(endpoint.export(name));
   }
 
   private List<String> names() {
@@ -78,7 +78,7 @@ class PointExportRegistryTest {
     return disk.directory("/state/export-files").list();
   }
 
-  private ErrorCode refusal(Command.OpenExport wanted) {
+  private ErrorCode errorCode(Command.OpenExport wanted) {
     ErrorCode[] code = new ErrorCode[1];
     assertThatThrownBy(() -> exports.open(wanted))
         .isInstanceOfSatisfying(BackstayException.class, e -> code[0] = e.error().code());
@@ -106,7 +106,7 @@ class PointExportRegistryTest {
     byte[] bytes = new byte[4096];
     Arrays.fill(bytes, (byte) 9);
     assertThat(client("writing").write(512, bytes, false)).isZero();
-    disk.processDeath();
+    disk.killProcess();
     start();
     assertThat(client("writing").read(512, 4096)).isEqualTo(bytes);
     assertThat(client("reading").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
@@ -126,8 +126,8 @@ class PointExportRegistryTest {
     byte[] bytes = new byte[4096];
     Arrays.fill(bytes, (byte) 9);
     assertThat(client("writing").write(512, bytes, false)).isZero();
-    disk.processDeath();
-    damage.on(disk.directory("/state"), "exports");
+    disk.killProcess();
+    damage.applyTo(disk.directory("/state"), "exports");
     start();
     assertThat(client("writing").read(512, 4096)).isEqualTo(bytes);
     assertThat(client("reading").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
@@ -166,9 +166,9 @@ class PointExportRegistryTest {
   void namesAreUniqueAndARepeatedRequestReturnsTheSameExport() throws Exception {
     ExportInfo first = exports.open(READ_ONLY);
     assertThat(exports.open(READ_ONLY)).isEqualTo(first);
-    assertThat(refusal(new Command.OpenExport("vol0", 7, "reading", true)))
+    assertThat(errorCode(new Command.OpenExport("vol0", 7, "reading", true)))
         .isEqualTo(ErrorCode.ALREADY_EXISTS);
-    assertThat(refusal(new Command.OpenExport("vol0", 8, "reading", false)))
+    assertThat(errorCode(new Command.OpenExport("vol0", 8, "reading", false)))
         .isEqualTo(ErrorCode.ALREADY_EXISTS);
     assertThatThrownBy(() -> exports.close(new Command.CloseExport("vol1", "reading")))
         .isInstanceOf(BackstayException.class);
@@ -177,7 +177,7 @@ class PointExportRegistryTest {
 
   @Test
   void exportingAMissingPointLeavesNothingBehind() throws Exception {
-    assertThat(refusal(new Command.OpenExport("vol0", 8, "x", true)))
+    assertThat(errorCode(new Command.OpenExport("vol0", 8, "x", true)))
         .isEqualTo(ErrorCode.POINT_NOT_FOUND);
     assertThat(names()).isEmpty();
     assertThat(ownDirectories()).isEmpty();
@@ -187,7 +187,7 @@ class PointExportRegistryTest {
   void theNumberOfOpenExportsIsLimited() throws Exception {
     for (int i = 0; i < PointExportRegistry.EXPORTS_MAX; i++)
       exports.open(new Command.OpenExport("vol0", 7, "x" + i, false));
-    assertThat(refusal(READ_ONLY)).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(errorCode(READ_ONLY)).isEqualTo(ErrorCode.WRONG_STATE);
     exports.close(new Command.CloseExport("vol0", "x3"));
     exports.open(READ_ONLY);
   }
@@ -200,9 +200,9 @@ class PointExportRegistryTest {
   }
 
   @Test
-  void anExportThatCannotBeServedSaysWhyAndIsRetriedOnRequest() throws Exception {
+  void anExportThatCannotBeServedReportsTheReasonAndIsRetriedOnRequest() throws Exception {
     exports.open(READ_ONLY);
-    disk.processDeath();
+    disk.killProcess();
     archive.damaged = true;
     start();
     while (exports.list(Optional.empty()).getFirst().error().isEmpty()) Thread.onSpinWait();
@@ -220,7 +220,7 @@ class PointExportRegistryTest {
     exports.close(new Command.CloseExport("vol0", "writing"));
     archive.deadly = true;
     for (int deaths = 0; deaths < 2; deaths++) {
-      disk.processDeath();
+      disk.killProcess();
       Directory before = disk.directory("/state");
       start();
       awaitDeath(before);
@@ -252,7 +252,7 @@ class PointExportRegistryTest {
     archive.releases = false;
     assertThatThrownBy(() -> exports.close(new Command.CloseExport("vol0", "writing")))
         .isInstanceOf(IOException.class);
-    disk.processDeath();
+    disk.killProcess();
     start();
     assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
     assertThat(exports.problem("vol0").orElseThrow().found())
@@ -311,7 +311,7 @@ class PointExportRegistryTest {
     disk.beforeEachOperation(operation -> {
       if (operations.incrementAndGet() != crashAt) return;
       if (power) disk.powerLoss(random);
-      else disk.processDeath();
+      else disk.killProcess();
     });
     try {
       exports.open(WRITABLE);
@@ -322,7 +322,7 @@ class PointExportRegistryTest {
     int count = operations.get();
     disk.beforeEachOperation(operation -> {});
     if (power) disk.powerLoss(random);
-    else disk.processDeath();
+    else disk.killProcess();
     start();
     String what = "crash before operation " + crashAt + ", power " + power;
     if (names().isEmpty()) {
@@ -342,7 +342,7 @@ class PointExportRegistryTest {
     exports.open(READ_ONLY);
     assertThat(exports.isServed(exports.openTemporary("vol0", 7).name())).isTrue();
 
-    disk.processDeath();
+    disk.killProcess();
     start();
 
     assertThat(names()).containsExactly("reading");

@@ -46,7 +46,7 @@ class RealClientsOfExportsIT {
 
   @TempDir Path directory;
   private Path point;
-  private Served served;
+  private ArchiveProcess archiveProcess;
 
   @BeforeEach
   void serve() throws IOException, InterruptedException {
@@ -60,21 +60,21 @@ class RealClientsOfExportsIT {
       file.write(bytes, 0, 512 * 777);
       file.setLength(SIZE_BYTES);
     }
-    served = new Served();
+    archiveProcess = new ArchiveProcess();
   }
 
   @AfterEach
   void stop() throws InterruptedException {
-    served.close();
+    archiveProcess.close();
   }
 
   /** One process of an archive. Its only point is this file. */
-  private final class Served implements PointProvider {
+  private final class ArchiveProcess implements PointProvider {
     final LinuxDeviceProvider devices = new LinuxDeviceProvider(Env.system());
     final Endpoint endpoint = new Endpoint();
     final PointExportRegistry exports;
 
-    Served() throws IOException {
+    ArchiveProcess() throws IOException {
       Path state = Files.createDirectories(directory.resolve("state"));
       exports =
           new PointExportRegistry(
@@ -170,7 +170,7 @@ class RealClientsOfExportsIT {
   }
 
   private String export(String name, boolean writable) throws Exception {
-    return served
+    return archiveProcess
         .exports
         .open(new Command.OpenExport("vol0", 7, name, writable))
         .nbdUri()
@@ -179,8 +179,8 @@ class RealClientsOfExportsIT {
 
   /** Stops cleanly and starts again. Returns when the export is served. */
   private void restart(String name) throws Exception {
-    served.close();
-    served = new Served();
+    archiveProcess.close();
+    archiveProcess = new ArchiveProcess();
     // Waits for the thread that serves the export, or serves it here.
     export(name, true);
   }
@@ -227,9 +227,9 @@ class RealClientsOfExportsIT {
   private static String qemuIo(String uri, String... commands) throws Exception {
     List<String> words = new ArrayList<>(List.of("qemu-io", "-f", "raw", uri));
     for (String command : commands) words.addAll(List.of("-c", command));
-    String said = NbdTools.run(words.toArray(String[]::new));
-    assertThat(said).doesNotContain("failed");
-    return said;
+    String output = NbdTools.run(words.toArray(String[]::new));
+    assertThat(output).doesNotContain("failed");
+    return output;
   }
 
   @Test

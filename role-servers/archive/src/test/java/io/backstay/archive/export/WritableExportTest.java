@@ -2,9 +2,9 @@ package io.backstay.archive.export;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.WaitingClient;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Env;
 import io.backstay.twin.MemoryDisk;
@@ -30,7 +30,7 @@ class WritableExportTest {
   private final Random random = new Random(1);
   private final ChangeMapCache recent = new ChangeMapCache(1);
   private WritableExport export;
-  private WaitingClient client;
+  private BlockingExportClient client;
 
   @BeforeEach
   void open() throws IOException {
@@ -43,7 +43,7 @@ class WritableExportTest {
         CopyOnWriteLayer.open(
             directory, disk.devices(), "boot", new ExportedPoint.PointBacking(cached), recent);
     export = new WritableExport("x", "a test's", cached, layer, Env.system());
-    client = new WaitingClient(export);
+    client = new BlockingExportClient(export);
   }
 
   private void write(int offset, int length) {
@@ -80,7 +80,7 @@ class WritableExportTest {
       int length = (1 + random.nextInt(Math.min((SIZE - offset) / 512, 60))) * 512;
       switch (random.nextInt(6)) {
         case 0 -> clear(offset, length, client.trim(offset, length, random.nextBoolean()));
-        case 1 -> clear(offset, length, client.zeroes(offset, length, random.nextBoolean()));
+        case 1 -> clear(offset, length, client.writeZeroes(offset, length, random.nextBoolean()));
         case 2 -> assertThat(client.flush()).isZero();
         default -> write(offset, length);
       }
@@ -95,7 +95,7 @@ class WritableExportTest {
   @Test
   void concurrentWritesToOneBlockAreAllKept() {
     List<CompletableFuture<Integer>> answers = new ArrayList<>();
-    point.shut();
+    point.blockReads();
     for (int sector = 0; sector < 8; sector++) {
       byte[] bytes = new byte[512];
       Arrays.fill(bytes, (byte) (sector + 1));
@@ -105,7 +105,7 @@ class WritableExportTest {
       System.arraycopy(bytes, 0, model, at, 512);
       answers.add(answer);
     }
-    point.open();
+    point.unblockReads();
     answers.forEach(CompletableFuture::join);
     assertThat(client.read(0, 65536)).isEqualTo(Arrays.copyOf(model, 65536));
   }
@@ -119,9 +119,9 @@ class WritableExportTest {
 
   @Test
   void aPartialWriteToAnUnreadableBlockFails() {
-    point.fail();
+    point.failReads();
     assertThat(client.write(512, new byte[512], false)).isEqualTo(Errno.EIO);
-    point.open();
+    point.unblockReads();
     assertThat(client.read(0, 4096)).isEqualTo(Arrays.copyOf(model, 4096));
   }
 
@@ -156,7 +156,7 @@ class WritableExportTest {
   void zeroesThatKeepTheirSpaceAreNotFast() {
     assertThat(export.writeZeroes(0, 4096, true, true, false, error -> {}))
         .isEqualTo(Errno.ENOTSUP);
-    clear(0, 4096, client.zeroes(0, 4096, true));
+    clear(0, 4096, client.writeZeroes(0, 4096, true));
     assertThat(client.read(0, 8192)).isEqualTo(Arrays.copyOf(model, 8192));
   }
 
@@ -165,10 +165,10 @@ class WritableExportTest {
     CachedPointReader cached =
         new CachedPointReader(
             "y", point, new PageCache(16), new ExportExecutor(Env.system(), "readers", 4));
-    WaitingClient reader = new WaitingClient(new ReadOnlyExport("y", "", cached));
+    BlockingExportClient reader = new BlockingExportClient(new ReadOnlyExport("y", "", cached));
     assertThat(reader.write(0, new byte[512], false)).isEqualTo(Errno.EPERM);
     assertThat(reader.trim(0, 512, false)).isEqualTo(Errno.EPERM);
-    assertThat(reader.zeroes(0, 512, false)).isEqualTo(Errno.EPERM);
+    assertThat(reader.writeZeroes(0, 512, false)).isEqualTo(Errno.EPERM);
     assertThat(reader.flush()).isZero();
     int hole = SIZE / 2 / 65536 * 65536;
     assertThat(extents(new ReadOnlyExport("y", "", cached), hole, 3 * 65536))

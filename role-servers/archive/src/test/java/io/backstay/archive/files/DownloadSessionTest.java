@@ -2,7 +2,7 @@ package io.backstay.archive.files;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Message;
 import java.time.Duration;
 import java.time.Instant;
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class DownloadSessionTest {
   @Test
   void aReaderWithoutProgressIsReportedAfterThreeMinutes() throws Exception {
-    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
     var open =
         new Message.OpenFiles(
             "vol0", 7, Optional.empty(), Message.OpenFiles.Mode.COPY, Optional.empty(), "etc", 0);

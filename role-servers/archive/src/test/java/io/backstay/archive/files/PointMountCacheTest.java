@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.ManualTime;
+import io.backstay.twin.ManualEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rule W12: how long points stay open, and how many. */
 class PointMountCacheTest {
-  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
+  private final ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
   private final List<Long> open = new ArrayList<>();
   private final PointMountCache points = new PointMountCache(this::mount, time);
   private boolean isServed = true;
@@ -60,7 +60,7 @@ class PointMountCacheTest {
   }
 
   @Test
-  void theLongestIdlePointMakesRoomAndOnlyBusyPointsCauseARefusal() throws Exception {
+  void theLongestIdlePointIsEvictedAndOnlyBusyPointsCauseAnError() throws Exception {
     points.acquire("vol0", 0);
     for (long gid = 1; gid < PointMountCache.POINTS_MAX; gid++) points.acquire("vol0", gid).close();
     points.acquire("vol0", 1).close();
@@ -86,7 +86,7 @@ class PointMountCacheTest {
   }
 
   @Test
-  void pointsThatCannotBeOpenedTakeNoRoom() throws Exception {
+  void pointsThatCannotBeOpenedTakeNoSlot() throws Exception {
     points.acquire("vol0", 1).close();
     for (long gid = 1; gid <= 2 * PointMountCache.POINTS_MAX; gid++) {
       long missing = -gid;

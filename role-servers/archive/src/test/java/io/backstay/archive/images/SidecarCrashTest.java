@@ -55,7 +55,7 @@ class SidecarCrashTest {
     AtomicInteger left = new AtomicInteger(steps);
     disk.beforeEachOperation(operation -> {
       boolean counts = operation.startsWith("write") || operation.startsWith("flush");
-      if (counts && left.getAndDecrement() == 0) disk.processDeath();
+      if (counts && left.getAndDecrement() == 0) disk.killProcess();
     });
     try {
       write(disk, NEW);
@@ -90,7 +90,7 @@ class SidecarCrashTest {
         new StoredImage(ImageFiles.open(disk.directory("/volume"), 0, BYTES))) {
       return image
           .storedChecksums(range * ImageChunk.RANGE_BYTES)
-          .map(it -> it.checksums()[0])
+          .map(entry -> entry.checksums()[0])
           .orElse(0);
     }
   }

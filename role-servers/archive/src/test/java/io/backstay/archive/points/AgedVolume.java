@@ -1,7 +1,7 @@
 package io.backstay.archive.points;
 
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.CutRange;
 import io.backstay.chain.Snap;
@@ -52,7 +52,7 @@ import java.util.stream.LongStream;
 public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   public static final Duration CUT_INTERVAL = Duration.ofSeconds(5);
   public static final int BLOCK_BYTES = 4096;
-  public static final int LABEL_EVERY = 5000;
+  public static final int LABEL_INTERVAL = 5000;
   private static final int BLOCKS_IN_CUT = 8;
   private static final int MIB = 1 << 20;
 
@@ -107,7 +107,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   }
 
   public Optional<String> label(long gid) {
-    return gid > 0 && gid % LABEL_EVERY == 0 ? Optional.of("label-" + gid) : Optional.empty();
+    return gid > 0 && gid % LABEL_INTERVAL == 0 ? Optional.of("label-" + gid) : Optional.empty();
   }
 
   /** The numbers of the blocks that were written before the cut with this gid. */
@@ -125,7 +125,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   }
 
   /** The volume at a cut. */
-  public State at(long gid) {
+  public State contentAt(long gid) {
     int[] writers = new int[(int) (sizeBytes / BLOCK_BYTES)];
     for (int cut = 1; cut <= gid; cut++) for (int block : blocks(cut)) writers[block] = cut;
     return block -> writers[block] == 0 ? new byte[BLOCK_BYTES] : content(writers[block], block);
@@ -175,8 +175,8 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
     VolumeRecord record = store.get(volume).record().orElseThrow();
     writeDiffs(store.directory(volume), volume, record.version(), record.archives());
-    if (lastGid() > LABEL_EVERY) {
-      Hold lock = Hold.forRetentionLock(LABEL_EVERY, env.now().plus(Duration.ofDays(30)));
+    if (lastGid() > LABEL_INTERVAL) {
+      Hold lock = Hold.forRetentionLock(LABEL_INTERVAL, env.now().plus(Duration.ofDays(30)));
       store.update(volume, before -> before.withHold(lock));
     }
   }
@@ -188,13 +188,13 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     ByteBuffer memory = BufferPool.allocateAligned(MIB);
     for (long from = 0, to = 1; to <= lastGid(); to++) {
       if (!isPoint(to)) continue;
-      WrittenHistory.Sent sent = diff(volume, version, archives, from, to);
-      DiffSidecar sidecar = sent.sidecar();
+      DiffGenerator.GeneratedDiff generatedDiff = diff(volume, version, archives, from, to);
+      DiffSidecar sidecar = generatedDiff.sidecar();
       boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
       write(diffs, sidecar.fileName(), sidecar.encodeFile());
       // As the archive writes it: a pool would keep an appended file among its names.
       try (DiffDraft draft = new DiffDraft(diffs, "draft", memory)) {
-        draft.write(ByteBuffer.wrap(sent.wdiff()));
+        draft.write(ByteBuffer.wrap(generatedDiff.wdiff()));
         draft.finish();
         draft.rename(sidecar.toDiff(isMergeable).fileName());
       }
@@ -203,7 +203,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   }
 
   /** The diff between two points. */
-  public WrittenHistory.Sent diff(
+  public DiffGenerator.GeneratedDiff diff(
       String volume, long version, List<String> archives, long from, long to) throws IOException {
     TreeMap<Integer, Long> writers = new TreeMap<>();
     for (long gid = from + 1; gid <= to; gid++)
@@ -215,9 +215,9 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
         new SortedDiffWriter(
             Channels.newChannel(wdiff)::write, session(to).uuid(), compression, PACK.get())) {
       int sectors = BLOCK_BYTES / 512;
-      for (var one : writers.entrySet()) {
-        ByteBuffer content = ByteBuffer.wrap(content(one.getValue(), one.getKey()));
-        writer.add((long) one.getKey() * sectors, sectors, Kind.NORMAL, content);
+      for (var entry : writers.entrySet()) {
+        ByteBuffer content = ByteBuffer.wrap(content(entry.getValue(), entry.getKey()));
+        writer.add((long) entry.getKey() * sectors, sectors, Kind.NORMAL, content);
       }
       writer.finish();
       DiffSidecar sidecar =
@@ -238,7 +238,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
               Optional.of("hash-backup").filter(_ -> isHashBackup),
               Point.ConsistencyProof.FROZEN,
               Optional.empty());
-      return new WrittenHistory.Sent(sidecar, wdiff.toByteArray());
+      return new DiffGenerator.GeneratedDiff(sidecar, wdiff.toByteArray());
     }
   }
 
@@ -257,7 +257,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   private void writeImage(
       VolumeMetadataStore<ArchiveVolume> store, String volume, long begin, long end)
       throws IOException, InterruptedException {
-    State state = at(begin);
+    State state = contentAt(begin);
     TestImages.add(
         store,
         volume,

@@ -1,14 +1,14 @@
 package io.backstay.archive.points;
 
-import static io.backstay.archive.points.HistoryGround.*;
+import static io.backstay.archive.points.HistoryFixture.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Work;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("campaign")
 class HistoryCrashIT {
-  private static final boolean LONG = Sample.isSoak();
+  private static final boolean LONG = CaseSampler.isSoak();
   private static final int SECTORS = 2100;
 
   /** Unless the long tests are enabled, only some of the operations are tried. */
@@ -34,120 +34,121 @@ class HistoryCrashIT {
 
   @Test
   void anApplyThatCrashesAtAnyStepIsFinishedByTheNextProcess() throws Exception {
-    dieEverywhere(apply(5), List.of(5L, 6L, 7L), false);
+    dieEverywhere(applyWork(5), List.of(5L, 6L, 7L), false);
   }
 
   @Test
   void anApplyThatEnlargesTheImageAndCrashesAtAnyStepIsFinishedByTheNextProcess() throws Exception {
-    dieEverywhere(apply(6), List.of(6L, 7L), true);
+    dieEverywhere(applyWork(6), List.of(6L, 7L), true);
   }
 
   @Test
   void aMergeThatCrashesAtAnyStepIsFinishedByTheNextProcess() throws Exception {
-    dieEverywhere(merge(3, 7), List.of(2L, 3L, 7L), false);
+    dieEverywhere(mergeWork(3, 7), List.of(2L, 3L, 7L), false);
   }
 
   @Test
   void aDeletionThatCrashesAtAnyStepIsFinishedByTheNextProcess() throws Exception {
-    dieEverywhere(delete(5), List.of(2L, 3L, 4L, 6L, 7L), false);
+    dieEverywhere(deleteWork(5), List.of(2L, 3L, 4L, 6L, 7L), false);
   }
 
   @Test
   void metadataLostDuringAnApplyIsRebuiltFromTheFiles() throws Exception {
-    long operations = new Life(apply(5), List.of(5L, 6L, 7L), true, true, 0).live(Long.MAX_VALUE);
+    long operations =
+        new Trial(applyWork(5), List.of(5L, 6L, 7L), true, true, 0).live(Long.MAX_VALUE);
     for (long at = 1; at <= operations; at += STEP)
-      new Life(apply(5), List.of(5L, 6L, 7L), true, true, at).loseMetadata(at);
+      new Trial(applyWork(5), List.of(5L, 6L, 7L), true, true, at).loseMetadata(at);
   }
 
   private static void dieEverywhere(Work work, List<Long> left, boolean grows) throws Exception {
     for (boolean power : List.of(true, false)) {
-      long operations = new Life(work, left, grows, power, 0).live(Long.MAX_VALUE);
+      long operations = new Trial(work, left, grows, power, 0).live(Long.MAX_VALUE);
       for (long at = 1; at <= operations; at += STEP)
-        new Life(work, left, grows, power, at).live(at);
+        new Trial(work, left, grows, power, at).live(at);
     }
   }
 
   /** One archive with a dirty image |0,2| and diffs up to gid 7. None of them is explicit. */
-  private static final class Life {
-    private final HistoryGround ground = new HistoryGround();
+  private static final class Trial {
+    private final HistoryFixture fixture = new HistoryFixture();
     private final Work work;
     private final List<Long> left;
     private final Random random;
-    private final WrittenHistory history;
+    private final DiffGenerator history;
     private final boolean power;
     private final String how;
 
-    Life(Work work, List<Long> left, boolean grows, boolean power, long seed) throws IOException {
+    Trial(Work work, List<Long> left, boolean grows, boolean power, long seed) throws IOException {
       this.work = work;
       this.left = left;
       this.random = new Random(seed);
-      this.history = new WrittenHistory(random, SECTORS, 1, 0);
+      this.history = new DiffGenerator(random, SECTORS, 1, 0);
       this.how = "%s, %s before operation %d".formatted(work.kind(), power, seed);
       this.power = power;
-      ground.start();
-      ground.add(2L * SECTORS * 512);
-      List<WrittenHistory.Sent> sent = new ArrayList<>();
+      fixture.start();
+      fixture.add(2L * SECTORS * 512);
+      List<DiffGenerator.GeneratedDiff> sent = new ArrayList<>();
       for (int i = 0; i < 7; i++) {
         if (grows && i == 4) history.grow(2 * SECTORS - 3);
         history.write(4);
         sent.add(history.cut());
       }
-      ground.takeImage(history, 0, 2, random);
-      for (WrittenHistory.Sent one : sent) ground.send(one);
+      fixture.addImage(history, 0, 2, random);
+      for (DiffGenerator.GeneratedDiff diff : sent) fixture.send(diff);
     }
 
     long live(long crashAt) throws Exception {
       AtomicLong operations =
-          ground.crashAt(crashAt, power ? Optional.of(random) : Optional.empty());
+          fixture.crashAt(crashAt, power ? Optional.of(random) : Optional.empty());
       try {
-        ground.run("r1/work", work);
+        fixture.run("r1/work", work);
       } catch (ProcessDiedError | IOException expected) {
         // the intended crash
       }
       long count = operations.get();
-      ground.openAgain();
+      fixture.reopen();
       assertEveryPointIsRight();
-      ground.resume();
+      fixture.resume();
       finish();
-      assertThat(ground.gids()).as(how).isEqualTo(left);
+      assertThat(fixture.gids()).as(how).isEqualTo(left);
       assertEveryPointIsRight();
-      ground.openAgain();
-      assertThat(ground.gids()).as(how).isEqualTo(left);
-      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
-      ground.stop();
+      fixture.reopen();
+      assertThat(fixture.gids()).as(how).isEqualTo(left);
+      assertThat(fixture.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
+      fixture.stop();
       return count;
     }
 
     void loseMetadata(long crashAt) throws Exception {
-      ground.crashAt(crashAt, Optional.of(random));
+      fixture.crashAt(crashAt, Optional.of(random));
       try {
-        ground.run("r1/work", work);
+        fixture.run("r1/work", work);
       } catch (ProcessDiedError | IOException expected) {
         // the intended crash
       }
-      ground.openAgain();
-      ground.rebuild();
+      fixture.reopen();
+      fixture.rebuildMetadata();
       assertEveryPointIsRight();
-      assertThat(ground.gids()).as(how).contains(5L, 6L, 7L);
-      ground.run("r2/work", work);
-      assertThat(ground.gids()).as(how).isEqualTo(left);
+      assertThat(fixture.gids()).as(how).contains(5L, 6L, 7L);
+      fixture.run("r2/work", work);
+      assertThat(fixture.gids()).as(how).isEqualTo(left);
       assertEveryPointIsRight();
-      ground.stop();
+      fixture.stop();
     }
 
     private void finish() throws Exception {
       try {
-        ground.begin("r1/work", work);
+        fixture.begin("r1/work", work);
       } catch (BackstayException e) {
         throw new AssertionError(how, e);
       }
-      assertThat(ground.await("r1/work").state()).as(how).isEqualTo(State.DONE);
+      assertThat(fixture.await("r1/work").state()).as(how).isEqualTo(State.DONE);
     }
 
     private void assertEveryPointIsRight() throws Exception {
-      assertThat(ground.gids()).as(how).isNotEmpty();
-      for (long gid : ground.gids())
-        assertThat(ground.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.at(gid));
+      assertThat(fixture.gids()).as(how).isNotEmpty();
+      for (long gid : fixture.gids())
+        assertThat(fixture.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.imageAt(gid));
     }
   }
 }

@@ -13,27 +13,27 @@ class HistoryMaintainerIT {
   void theTaskFailsWhileAnIndexCannotBeBuilt() throws Exception {
     Instant now = Instant.parse("2027-01-12T12:00:00Z");
     AgedVolume aged = new AgedVolume(2200, 1 << 20, now);
-    HistoryGround ground = new HistoryGround(() -> now);
-    ground.start();
+    HistoryFixture fixture = new HistoryFixture(() -> now);
+    fixture.start();
     try {
-      ground.add(aged.sizeBytes());
-      aged.writeTo(ground.store, HistoryGround.VOLUME, Env.system());
-      ground.openAgain();
+      fixture.add(aged.sizeBytes());
+      aged.writeTo(fixture.store, HistoryFixture.VOLUME, Env.system());
+      fixture.reopen();
       // A long history is opened in the background.
       Await.until(
-          "the history is open", () -> ground.histories.open().containsKey(HistoryGround.VOLUME));
+          "the history is open", () -> fixture.histories.open().containsKey(HistoryFixture.VOLUME));
       var upkeep =
           new HistoryMaintainer(
-              ground.histories,
+              fixture.histories,
               _ -> {
                 throw new IOException("input/output error");
               },
               Env.system());
 
       assertThatThrownBy(upkeep::run)
-          .hasMessageContainingAll(HistoryGround.VOLUME, "input/output error");
+          .hasMessageContainingAll(HistoryFixture.VOLUME, "input/output error");
     } finally {
-      ground.stop();
+      fixture.stop();
     }
   }
 }

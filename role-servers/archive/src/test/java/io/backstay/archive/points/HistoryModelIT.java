@@ -1,13 +1,13 @@
 package io.backstay.archive.points;
 
-import static io.backstay.archive.points.HistoryGround.*;
+import static io.backstay.archive.points.HistoryFixture.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -28,22 +28,22 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("campaign")
 class HistoryModelIT {
-  private static final int SEEDS = Sample.isSoak() ? 300 : 12;
+  private static final int SEEDS = CaseSampler.isSoak() ? 300 : 12;
   private static final int STEPS = 40;
 
   @Test
   void everyPointMatchesTheVolumeAfterAnySequenceOfOperations() throws Exception {
-    for (long seed = 1; seed <= SEEDS; seed++) new Life(seed).live();
+    for (long seed = 1; seed <= SEEDS; seed++) new Trial(seed).live();
   }
 
-  private static final class Life {
+  private static final class Trial {
     private final long seed;
     private final Random random;
-    private final HistoryGround ground = new HistoryGround();
-    private final WrittenHistory history;
+    private final HistoryFixture fixture = new HistoryFixture();
+    private final DiffGenerator history;
 
     /** Diffs that are not at the archive yet. */
-    private final List<WrittenHistory.Sent> onTheWay = new ArrayList<>();
+    private final List<DiffGenerator.GeneratedDiff> inFlight = new ArrayList<>();
 
     /** Gids of points that the operations may destroy. All others must be kept. */
     private final TreeSet<Long> destroyable = new TreeSet<>();
@@ -52,38 +52,38 @@ class HistoryModelIT {
     private int runs;
     private String step = "start";
 
-    Life(long seed) throws IOException {
+    Trial(long seed) throws IOException {
       this.seed = seed;
       this.random = new Random(seed);
-      this.history = new WrittenHistory(random, sectors, 1, 0);
-      ground.start();
-      ground.add(1L << 30);
+      this.history = new DiffGenerator(random, sectors, 1, 0);
+      fixture.start();
+      fixture.add(1L << 30);
       cut();
-      ground.takeImage(history, 0, 1, random);
+      fixture.addImage(history, 0, 1, random);
     }
 
     void live() throws Exception {
       for (int i = 0; i < STEPS; i++) {
-        List<Long> before = ground.gids();
+        List<Long> before = fixture.gids();
         destroyable.clear();
         step();
         check(before);
       }
-      ground.stop();
+      fixture.stop();
     }
 
     private void step() throws Exception {
       switch (random.nextInt(12)) {
         case 0, 1, 2 -> cut();
         case 3, 4, 5 -> deliver();
-        case 6 -> run(apply(anyGid()));
+        case 6 -> run(applyWork(anyGid()));
         case 7 -> runMerge();
-        case 8 -> run(delete(anyGid()));
+        case 8 -> run(deleteWork(anyGid()));
         case 9 -> {
           step = "crash";
-          if (random.nextBoolean()) ground.disk.powerLoss(random);
-          ground.openAgain();
-          ground.resume();
+          if (random.nextBoolean()) fixture.disk.powerLoss(random);
+          fixture.reopen();
+          fixture.resume();
         }
         case 10 -> image();
         default -> {
@@ -97,56 +97,56 @@ class HistoryModelIT {
     private void cut() throws IOException {
       step = "cut";
       history.write(random.nextInt(6));
-      onTheWay.add(history.cut(random.nextInt(6) == 0, Optional.empty()));
+      inFlight.add(history.cut(random.nextInt(6) == 0, Optional.empty()));
     }
 
     private void deliver() throws IOException {
       step = "deliver";
-      Collections.shuffle(onTheWay, random);
-      int count = random.nextInt(onTheWay.size() + 1);
+      Collections.shuffle(inFlight, random);
+      int count = random.nextInt(inFlight.size() + 1);
       for (int i = 0; i < count; i++) {
-        WrittenHistory.Sent sent = onTheWay.removeLast();
-        ground.send(sent);
+        DiffGenerator.GeneratedDiff generatedDiff = inFlight.removeLast();
+        fixture.send(generatedDiff);
         // Sometimes sent twice, as if the proxy did not get the answer.
-        if (random.nextInt(4) == 0) onTheWay.add(sent);
+        if (random.nextInt(4) == 0) inFlight.add(generatedDiff);
       }
     }
 
     private void image() throws IOException {
       step = "image";
-      long end = history.last().gid();
+      long end = history.lastCut().gid();
       long begin = Math.max(0, end - random.nextInt(3));
-      if (history.at(begin).length == history.at(end).length)
-        ground.takeImage(history, begin, end, random);
+      if (history.imageAt(begin).length == history.imageAt(end).length)
+        fixture.addImage(history, begin, end, random);
     }
 
     private long anyGid() {
-      return random.nextLong(history.last().gid() + 1);
+      return random.nextLong(history.lastCut().gid() + 1);
     }
 
     private void runMerge() throws Exception {
       long one = anyGid();
       long other = anyGid();
-      if (one != other) run(merge(Math.min(one, other), Math.max(one, other)));
+      if (one != other) run(mergeWork(Math.min(one, other), Math.max(one, other)));
     }
 
     /** Runs the work. In half of the cases, the process dies and the next one completes it. */
     private void run(Work work) throws Exception {
       step = work.toString();
       String operation = "r%d/work".formatted(runs++);
-      for (long gid : ground.gids()) if (mayDestroy(work, gid)) destroyable.add(gid);
+      for (long gid : fixture.gids()) if (mayDestroy(work, gid)) destroyable.add(gid);
       if (random.nextBoolean()) crash();
       try {
-        ground.run(operation, work);
+        fixture.run(operation, work);
       } catch (BackstayException | ProcessDiedError | IOException expected) {
         // A refusal, or the intended crash.
       }
-      if (!ground.calm()) return;
-      ground.openAgain();
+      if (!fixture.disarmCrash()) return;
+      fixture.reopen();
       check(List.of());
-      ground.resume();
+      fixture.resume();
       try {
-        ground.run(operation, work);
+        fixture.run(operation, work);
       } catch (BackstayException e) {
         // A refusal.
       }
@@ -162,17 +162,17 @@ class HistoryModelIT {
     }
 
     private void crash() {
-      ground.crashAt(
+      fixture.crashAt(
           1 + random.nextInt(120), random.nextBoolean() ? Optional.of(random) : Optional.empty());
     }
 
     private void check(List<Long> before) throws Exception {
       String how = "seed %d, %s".formatted(seed, step);
-      List<Long> now = ground.gids();
+      List<Long> now = fixture.gids();
       for (long gid : before) if (!destroyable.contains(gid)) assertThat(now).as(how).contains(gid);
       for (long gid : now)
-        assertThat(ground.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.at(gid));
-      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
+        assertThat(fixture.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.imageAt(gid));
+      assertThat(fixture.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
     }
   }
 }

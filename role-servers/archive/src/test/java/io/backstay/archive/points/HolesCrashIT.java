@@ -1,9 +1,9 @@
 package io.backstay.archive.points;
 
-import static io.backstay.archive.points.HistoryGround.apply;
+import static io.backstay.archive.points.HistoryFixture.applyWork;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.model.OperationReport.State;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -34,45 +34,45 @@ class HolesCrashIT {
 
   private static long live(long crashAt) throws Exception {
     Random random = new Random(crashAt);
-    WrittenHistory history = new WrittenHistory(random, 3 * RANGE + 8, 1, 0);
+    DiffGenerator history = new DiffGenerator(random, 3 * RANGE + 8, 1, 0);
     for (int range : List.of(0, 1, 3)) history.write(range * RANGE, 8, Kind.NORMAL);
     history.cut();
     history.write(0, 2 * RANGE, Kind.DISCARD);
     history.write(2 * RANGE + 8, 8, Kind.NORMAL);
     history.grow(7 * RANGE - 3);
     history.write(5 * RANGE, 8, Kind.NORMAL);
-    WrittenHistory.Sent changes = history.cut();
-    HistoryGround ground = new HistoryGround();
-    ground.start();
-    ground.add(7L * RANGE * 512);
-    ground.takeImage(history, 1, 1, random);
-    ground.send(changes);
+    DiffGenerator.GeneratedDiff changes = history.cut();
+    HistoryFixture fixture = new HistoryFixture();
+    fixture.start();
+    fixture.add(7L * RANGE * 512);
+    fixture.addImage(history, 1, 1, random);
+    fixture.send(changes);
 
-    AtomicLong operations = ground.crashAt(crashAt, Optional.of(random));
+    AtomicLong operations = fixture.crashAt(crashAt, Optional.of(random));
     try {
-      ground.run("r1/apply", apply(2));
+      fixture.run("r1/apply", applyWork(2));
     } catch (ProcessDiedError | IOException expected) {
       // the intended crash
     }
     long count = operations.get();
 
-    ground.openAgain();
-    assertRight(ground, history, crashAt);
-    ground.resume();
-    ground.begin("r1/apply", apply(2));
-    assertThat(ground.await("r1/apply").state()).isEqualTo(State.DONE);
-    assertThat(ground.gids()).containsExactly(2L);
-    assertRight(ground, history, crashAt);
-    ground.stop();
+    fixture.reopen();
+    assertRight(fixture, history, crashAt);
+    fixture.resume();
+    fixture.begin("r1/apply", applyWork(2));
+    assertThat(fixture.await("r1/apply").state()).isEqualTo(State.DONE);
+    assertThat(fixture.gids()).containsExactly(2L);
+    assertRight(fixture, history, crashAt);
+    fixture.stop();
     return count;
   }
 
-  private static void assertRight(HistoryGround ground, WrittenHistory history, long crashAt)
+  private static void assertRight(HistoryFixture fixture, DiffGenerator history, long crashAt)
       throws Exception {
-    assertThat(ground.gids()).contains(2L);
-    for (long gid : ground.gids())
-      assertThat(ground.image(gid))
+    assertThat(fixture.gids()).contains(2L);
+    for (long gid : fixture.gids())
+      assertThat(fixture.image(gid))
           .as("gid %d after a crash before operation %d", gid, crashAt)
-          .isEqualTo(history.at(gid));
+          .isEqualTo(history.imageAt(gid));
   }
 }

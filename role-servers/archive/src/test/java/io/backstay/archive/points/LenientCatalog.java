@@ -4,7 +4,7 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -26,7 +26,7 @@ final class LenientCatalog implements ServerRpc {
   @Override
   public CatalogView catalog() {
     List<ServerRecord> catalog = List.of(new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""));
-    return Brief.catalogView(
+    return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,

@@ -22,7 +22,7 @@ class PointTimeResolverTest {
   private final Map<Long, Duration> clocks = new HashMap<>();
 
   /** Adds points every 10 minutes, each quiet for 9 minutes. */
-  private void pass(int fromMinute, int toMinute, int setMinutes) {
+  private void advance(int fromMinute, int toMinute, int setMinutes) {
     for (int minute = fromMinute; minute < toMinute; minute += 10) {
       Instant time = TEN.plusSeconds(60L * (minute + setMinutes));
       long gid = points.size();
@@ -74,7 +74,7 @@ class PointTimeResolverTest {
     return clocks.getOrDefault(points.get(index).gid(), Duration.ZERO);
   }
 
-  private Optional<TimeRange> doubt(int minute) {
+  private Optional<TimeRange> timeRange(int minute) {
     return judged().get(minute / 10).timeRange();
   }
 
@@ -89,24 +89,24 @@ class PointTimeResolverTest {
 
   @Test
   void aClockThatWasNeverChangedIsTrusted() {
-    pass(0, 100, 0);
+    advance(0, 100, 0);
     assertThat(judged()).isEqualTo(points);
   }
 
   @Test
-  void onlyTheAffectedPeriodIsInDoubtAfterTheClockIsCorrected() {
+  void onlyTheAffectedPeriodIsUncertainAfterTheClockIsCorrected() {
     for (int minutes : List.of(300, -300, 5)) {
       points.clear();
       clocks.clear();
-      pass(0, 100, 0);
-      pass(100, 300, minutes);
-      pass(300, 700, 0);
-      assertThat(doubt(90)).isEmpty();
+      advance(0, 100, 0);
+      advance(100, 300, minutes);
+      advance(300, 700, 0);
+      assertThat(timeRange(90)).isEmpty();
       for (int minute = 100; minute < 300; minute += 10)
-        assertThat(doubt(minute))
+        assertThat(timeRange(minute))
             .isEqualTo(
                 between(Math.min(minute, minute + minutes), Math.max(minute, minute + minutes)));
-      assertThat(doubt(300)).isEmpty();
+      assertThat(timeRange(300)).isEmpty();
       // A time that only the correct clock showed.
       assertThat(isSure(450, 455)).isTrue();
     }
@@ -114,27 +114,27 @@ class PointTimeResolverTest {
 
   @Test
   void aChangedClockIsTrustedAfterAnHourWithoutFurtherChanges() {
-    pass(0, 100, 0);
-    pass(100, 300, 45);
-    assertThat(doubt(20)).isEmpty();
-    assertThat(doubt(90)).isEqualTo(between(90, 135));
+    advance(0, 100, 0);
+    advance(100, 300, 45);
+    assertThat(timeRange(20)).isEmpty();
+    assertThat(timeRange(90)).isEqualTo(between(90, 135));
     assertThat(isSure(90, 95)).isFalse();
-    assertThat(doubt(100)).isEqualTo(between(100, 145));
+    assertThat(timeRange(100)).isEqualTo(between(100, 145));
     assertThat(isSure(100, 147)).isFalse();
-    assertThat(doubt(170)).isEmpty();
+    assertThat(timeRange(170)).isEmpty();
     assertThat(isSure(170, 216)).isTrue();
   }
 
   /** Old records, and volumes without a log, carry no information about clock changes. */
   @Test
-  void timesThatGoBackwardsAreInDoubtOnBothSides() {
-    pass(0, 100, 0);
-    pass(100, 200, -60);
+  void timesThatGoBackwardsAreUncertainOnBothSides() {
+    advance(0, 100, 0);
+    advance(100, 200, -60);
     clocks.clear();
-    assertThat(doubt(30)).isEmpty();
-    assertThat(doubt(60)).isEqualTo(between(40, 60));
-    assertThat(doubt(100)).isEqualTo(between(40, 90));
-    assertThat(doubt(160)).isEmpty();
+    assertThat(timeRange(30)).isEmpty();
+    assertThat(timeRange(60)).isEqualTo(between(40, 60));
+    assertThat(timeRange(100)).isEqualTo(between(40, 90));
+    assertThat(timeRange(160)).isEmpty();
   }
 
   /**
@@ -143,13 +143,13 @@ class PointTimeResolverTest {
    */
   @Test
   void aPointIsNotQuietWhileLaterPointsWereBeingCreated() {
-    pass(0, 100, 0);
-    pass(100, 110, 1500);
+    advance(0, 100, 0);
+    advance(100, 110, 1500);
     clocks.clear();
     points.set(9, quiet(points.get(9), points.get(10).time()));
     assertThat(isSure(90, 1000)).isTrue();
-    pass(110, 900, 0);
-    assertThat(doubt(90)).isEmpty();
+    advance(110, 900, 0);
+    assertThat(timeRange(90)).isEmpty();
     assertThat(isSure(90, 90)).isTrue();
     assertThat(isSure(90, 95)).isFalse();
     assertThat(isSure(90, 1000)).isFalse();

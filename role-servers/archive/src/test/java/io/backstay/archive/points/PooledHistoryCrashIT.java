@@ -1,18 +1,18 @@
 package io.backstay.archive.points;
 
-import static io.backstay.archive.points.HistoryGround.VOLUME;
-import static io.backstay.archive.points.HistoryGround.apply;
-import static io.backstay.archive.points.HistoryGround.merge;
+import static io.backstay.archive.points.HistoryFixture.VOLUME;
+import static io.backstay.archive.points.HistoryFixture.applyWork;
+import static io.backstay.archive.points.HistoryFixture.mergeWork;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Work;
 import io.backstay.pool.Pool;
 import io.backstay.pool.TestPool;
+import io.backstay.twin.CaseSampler;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -46,7 +46,7 @@ class PooledHistoryCrashIT {
       Pattern.compile("^(write|zero|append|create|extend|flush|sync|rename|delete)").asPredicate();
 
   /** How many of the changes to the disks are tried, evenly spread. */
-  private static final int CRASHES = Sample.isSoak() ? 100 : 6;
+  private static final int CRASHES = CaseSampler.isSoak() ? 100 : 6;
 
   /** More than the changes that the apply makes. Their number varies a little from run to run. */
   private static final int APPLY_CHANGES_MAX = 1200;
@@ -54,24 +54,25 @@ class PooledHistoryCrashIT {
   @Test
   void anApplyThatLosesPowerBeforeAnyOfItsChangesKeepsEveryPointWithoutTwoDisks() throws Exception {
     List<Long> all = LongStream.rangeClosed(1, APPLY_CHANGES_MAX).boxed().toList();
-    try (TestPool pool = TestPool.opened("4+2", 6)) {
-      new Life(pool, Optional.of(apply(5)), true, NEVER).losePowerBefore(Sample.of(all, 20));
+    try (TestPool pool = TestPool.create("4+2", 6)) {
+      new Trial(pool, Optional.of(applyWork(5)), true, NEVER)
+          .losePowerBefore(CaseSampler.of(all, 20));
     }
   }
 
   @Test
   void anApplyThatCrashesKeepsEveryPointWithoutTwoDisks() throws Exception {
-    crashThroughout(Optional.of(apply(5)), List.of(5L, 6L, 7L), CRASHES);
+    crashThroughout(Optional.of(applyWork(5)), List.of(5L, 6L, 7L), CRASHES);
   }
 
   @Test
   void anApplyThatEnlargesTheImageAndCrashesKeepsEveryPointWithoutTwoDisks() throws Exception {
-    crashThroughout(Optional.of(apply(6)), List.of(6L, 7L), CRASHES);
+    crashThroughout(Optional.of(applyWork(6)), List.of(6L, 7L), CRASHES);
   }
 
   @Test
   void aMergeThatCrashesKeepsEveryPointWithoutTwoDisks() throws Exception {
-    crashThroughout(Optional.of(merge(3, 7)), List.of(2L, 3L, 7L), CRASHES);
+    crashThroughout(Optional.of(mergeWork(3, 7)), List.of(2L, 3L, 7L), CRASHES);
   }
 
   @Test
@@ -91,16 +92,16 @@ class PooledHistoryCrashIT {
 
   private static long live(Optional<Work> work, List<Long> left, boolean power, long crashAt)
       throws Exception {
-    try (TestPool pool = TestPool.opened("4+2", 6)) {
-      return new Life(pool, work, power, crashAt).live(left);
+    try (TestPool pool = TestPool.create("4+2", 6)) {
+      return new Trial(pool, work, power, crashAt).live(left);
     }
   }
 
   /** One archive with a dirty image |0,2| and diffs up to gid 7. The volume grows after gid 5. */
-  private static final class Life {
-    private final HistoryGround ground = new HistoryGround();
-    private final List<WrittenHistory.Sent> unsent = new ArrayList<>();
-    private final WrittenHistory history = new WrittenHistory(new Random(1), SECTORS, 1, 0);
+  private static final class Trial {
+    private final HistoryFixture fixture = new HistoryFixture();
+    private final List<DiffGenerator.GeneratedDiff> unsent = new ArrayList<>();
+    private final DiffGenerator history = new DiffGenerator(new Random(1), SECTORS, 1, 0);
     private final TestPool pool;
     private final Optional<Work> work;
     private final boolean power;
@@ -111,7 +112,7 @@ class PooledHistoryCrashIT {
     /**
      * @param work empty to crash while the diffs arrive
      */
-    Life(TestPool pool, Optional<Work> work, boolean power, long crashAt) throws IOException {
+    Trial(TestPool pool, Optional<Work> work, boolean power, long crashAt) throws IOException {
       this.pool = pool;
       this.work = work;
       this.power = power;
@@ -123,10 +124,10 @@ class PooledHistoryCrashIT {
         history.write(4);
         unsent.add(history.cut());
       }
-      ground.poolRoot = Optional.of(pool.root);
-      ground.start();
-      ground.add(2L * SECTORS * 512);
-      ground.takeImage(history, 0, 2, new Random(1));
+      fixture.poolRoot = Optional.of(pool.root);
+      fixture.start();
+      fixture.add(2L * SECTORS * 512);
+      fixture.addImage(history, 0, 2, new Random(1));
       sendUntil(work.isPresent() ? 0 : 5);
     }
 
@@ -142,13 +143,13 @@ class PooledHistoryCrashIT {
       openAgain();
       long acknowledged = 7L - unsent.size();
       assertEveryPointIsRight();
-      assertThat(ground.gids())
+      assertThat(fixture.gids())
           .as(how)
           .containsAll(left.stream().filter(gid -> gid <= acknowledged).toList());
 
       for (int i = 0; i < 2; i++) pool.mounts.mount(paths.get(i), disks.get(i));
       pool.awaitHealthy();
-      ground.resume();
+      fixture.resume();
       finish();
       Pool.ScrubStepResult scrubbed = pool.scrub();
       assertThat(scrubbed.repairedUnits() + scrubbed.lostStripes()).as(how).isZero();
@@ -157,22 +158,22 @@ class PooledHistoryCrashIT {
       losePower();
       paths.subList(2, 4).forEach(pool.mounts::unplug);
       openAgain();
-      assertThat(ground.gids()).as(how).isEqualTo(left);
+      assertThat(fixture.gids()).as(how).isEqualTo(left);
       assertEveryPointIsRight();
-      assertThat(ground.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
-      ground.stop();
+      assertThat(fixture.histories.diffStore(VOLUME).excludedDiffs()).as(how).isEmpty();
+      fixture.stop();
       return changes;
     }
 
     /** What is left of the archive's own disk, and of four of its pool's. */
-    private record Remains(long change, MemoryDisk own, Map<String, MemoryDisk> disks) {}
+    private record SurvivingDisks(long change, MemoryDisk own, Map<String, MemoryDisk> disks) {}
 
     /**
      * Does the work only once, and checks copies of the disks from before each of these changes.
      */
     void losePowerBefore(List<Long> chosen) throws Exception {
       AtomicLong changes = new AtomicLong();
-      Deque<Remains> all = new ConcurrentLinkedDeque<>();
+      Deque<SurvivingDisks> all = new ConcurrentLinkedDeque<>();
       Consumer<String> hook =
           operation -> {
             synchronized (this) {
@@ -181,34 +182,34 @@ class PooledHistoryCrashIT {
             }
           };
       pool.mounts.beforeEachOperation((path, operation) -> hook.accept(operation));
-      ground.disk.beforeEachOperation(hook);
+      fixture.disk.beforeEachOperation(hook);
       finish();
-      ground.stop();
+      fixture.stop();
       pool.close();
       assertThat(changes.get()).isLessThan(APPLY_CHANGES_MAX);
       while (!all.isEmpty()) check(all.remove());
     }
 
-    private Remains remains(long change) {
+    private SurvivingDisks remains(long change) {
       List<String> paths = new ArrayList<>(pool.settings.paths());
       Collections.shuffle(paths, random);
       Map<String, MemoryDisk> disks = new TreeMap<>();
       for (String path : paths.subList(0, 4))
         disks.put(path, pool.mounts.disk(path).copyAfterPowerLoss(random));
-      return new Remains(change, ground.disk.copyAfterPowerLoss(random), disks);
+      return new SurvivingDisks(change, fixture.disk.copyAfterPowerLoss(random), disks);
     }
 
-    private void check(Remains remains) throws Exception {
+    private void check(SurvivingDisks survivingDisks) throws Exception {
       how =
           "power loss before change %d, with %s"
-              .formatted(remains.change(), remains.disks().keySet());
-      try (TestPool next = pool.openedOn(remains.disks())) {
-        ground.disk = remains.own();
-        ground.poolRoot = Optional.of(next.root);
-        ground.open();
-        assertThat(ground.gids()).as(how).contains(5L, 6L, 7L);
+              .formatted(survivingDisks.change(), survivingDisks.disks().keySet());
+      try (TestPool next = pool.openOnCopies(survivingDisks.disks())) {
+        fixture.disk = survivingDisks.own();
+        fixture.poolRoot = Optional.of(next.root);
+        fixture.open();
+        assertThat(fixture.gids()).as(how).contains(5L, 6L, 7L);
         assertEveryPointIsRight();
-        ground.stop();
+        fixture.stop();
       }
     }
 
@@ -218,13 +219,13 @@ class PooledHistoryCrashIT {
           operation -> {
             if (CHANGE.test(operation)) changes.incrementAndGet();
             if (changes.get() < crashAt) return;
-            ground.died();
+            fixture.onCrash();
             throw new ProcessDiedError(how);
           };
       pool.mounts.beforeEachOperation((path, operation) -> hook.accept(operation));
-      ground.disk.beforeEachOperation(hook);
+      fixture.disk.beforeEachOperation(hook);
       try {
-        if (work.isPresent()) ground.run("r1/work", work.get());
+        if (work.isPresent()) fixture.run("r1/work", work.get());
         else sendUntil(0);
       } catch (ProcessDiedError | IOException e) {
         if (changes.get() < crashAt) throw e;
@@ -237,27 +238,27 @@ class PooledHistoryCrashIT {
 
     private void losePower() {
       pool.losePower(random);
-      ground.disk.powerLoss(random);
+      fixture.disk.powerLoss(random);
     }
 
     private void openAgain() throws IOException {
-      ground.poolRoot = Optional.of(pool.open().root);
-      ground.openAgain();
+      fixture.poolRoot = Optional.of(pool.open().root);
+      fixture.reopen();
     }
 
     private void sendUntil(int remaining) throws IOException {
-      for (; unsent.size() > remaining; unsent.removeFirst()) ground.send(unsent.getFirst());
+      for (; unsent.size() > remaining; unsent.removeFirst()) fixture.send(unsent.getFirst());
     }
 
     private void finish() throws Exception {
       sendUntil(0);
       if (work.isPresent())
-        assertThat(ground.run("r1/work", work.get()).state()).as(how).isEqualTo(State.DONE);
+        assertThat(fixture.run("r1/work", work.get()).state()).as(how).isEqualTo(State.DONE);
     }
 
     private void assertEveryPointIsRight() throws Exception {
-      for (long gid : ground.gids())
-        assertThat(ground.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.at(gid));
+      for (long gid : fixture.gids())
+        assertThat(fixture.image(gid)).as("%s, gid %d", how, gid).isEqualTo(history.imageAt(gid));
     }
   }
 }

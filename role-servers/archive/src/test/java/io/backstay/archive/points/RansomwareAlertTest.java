@@ -9,7 +9,7 @@ import io.backstay.chain.Snap;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wlog.LogLayout;
 import java.time.Duration;
 import java.time.Instant;
@@ -26,7 +26,7 @@ class RansomwareAlertTest {
   private static Cut cut(int gid, Duration every) {
     Instant time = Instant.EPOCH.plus(every.multipliedBy(gid));
     long lsid = gid * LOG_BYTES / LogLayout.LARGE_BLOCK_BYTES;
-    return Brief.cut(1, lsid, gid, time, Optional.empty(), false, Optional.empty());
+    return RecordFixtures.cut(1, lsid, gid, time, Optional.empty(), false, Optional.empty());
   }
 
   /** Ten diffs whose log together is as large as the volume's data. */

@@ -6,7 +6,7 @@ import io.backstay.chain.Snap;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.twin.Brief;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wlog.SessionUuid;
 import java.time.Instant;
 import java.util.Optional;
@@ -20,7 +20,7 @@ public final class TestDiffs {
 
   static Cut cut(long gid) {
     Instant time = Instant.EPOCH.plusSeconds(gid);
-    return Brief.cut(1, 10 * gid, gid, time, Optional.empty(), false, Optional.empty());
+    return RecordFixtures.cut(1, 10 * gid, gid, time, Optional.empty(), false, Optional.empty());
   }
 
   /** Has one byte for each gid. */

@@ -1,6 +1,6 @@
 package io.backstay.archive.points;
 
-import static io.backstay.archive.points.HistoryGround.VOLUME;
+import static io.backstay.archive.points.HistoryFixture.VOLUME;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -30,28 +30,28 @@ class TimelineBuilderTest {
   private static final AgedVolume AGED = new AgedVolume(100, 1 << 20, NOW, 3);
   private static final long LAST_DAILY_GID = 36;
 
-  private final HistoryGround ground = new HistoryGround(() -> NOW);
+  private final HistoryFixture fixture = new HistoryFixture(() -> NOW);
 
   @BeforeEach
   void start() throws Exception {
-    ground.start();
-    ground.add(AGED.sizeBytes());
-    AGED.writeTo(ground.store, VOLUME, Env.system());
-    ground.openAgain();
+    fixture.start();
+    fixture.add(AGED.sizeBytes());
+    AGED.writeTo(fixture.store, VOLUME, Env.system());
+    fixture.reopen();
   }
 
   @AfterEach
   void stop() throws Exception {
-    ground.stop();
+    fixture.stop();
   }
 
   private Timeline timeline(Instant from, Instant to, int steps) throws IOException {
-    return timeline(ground.store.get(VOLUME), from, to, steps);
+    return timeline(fixture.store.get(VOLUME), from, to, steps);
   }
 
   private Timeline timeline(ArchiveVolume volume, Instant from, Instant to, int steps)
       throws IOException {
-    return new TimelineBuilder("a0", ground.points, NOW.plusSeconds(60))
+    return new TimelineBuilder("a0", fixture.points, NOW.plusSeconds(60))
         .build(
             volume,
             new Command.SummarizePoints(
@@ -122,16 +122,16 @@ class TimelineBuilderTest {
     LogSession next = new LogSession(3, new SessionUuid(42, 3), Optional.of(1000L), 0);
     assertThat(timeline(NOW, null, 10).gaps()).isEmpty();
 
-    assertThat(timeline(ground.store.get(VOLUME).withPendingSession(next), NOW, null, 10).gaps())
+    assertThat(timeline(fixture.store.get(VOLUME).withPendingSession(next), NOW, null, 10).gaps())
         .extracting(Timeline.Gap::from, Timeline.Gap::to)
         .containsExactly(tuple(NOW, NOW.plusSeconds(60)));
   }
 
   @Test
   void locksAndProofsAreMarkedAtTheirPoints() throws Exception {
-    ground.run("verify", new Work.Verify(24, 0));
+    fixture.run("verify", new Work.Verify(24, 0));
     ArchiveVolume locked =
-        ground.store.get(VOLUME).withHold(Hold.forRetentionLock(12, NOW.plusSeconds(3600)));
+        fixture.store.get(VOLUME).withHold(Hold.forRetentionLock(12, NOW.plusSeconds(3600)));
 
     Timeline all = timeline(locked, null, null, 500);
 
@@ -163,9 +163,9 @@ class TimelineBuilderTest {
   void theOutlineShowsSinglePointsGapsAndContinuousBackup() throws Exception {
     Instant to = NOW.plus(Duration.ofMinutes(28));
     String outline =
-        new TimelineBuilder("a0", ground.points, to)
+        new TimelineBuilder("a0", fixture.points, to)
             .outline(
-                ground.store.get(VOLUME),
+                fixture.store.get(VOLUME),
                 new Command.OutlinePoints(to.minus(Duration.ofHours(48)), to));
 
     assertThat(outline).isEqualTo(".".repeat(42) + "|" + ".".repeat(47) + "xxxxx=");

@@ -2,8 +2,8 @@ package io.backstay.archive.points;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RetentionPolicy;
@@ -32,22 +32,22 @@ class YearsOfRetentionIT {
   private static final RetentionPolicy POLICY =
       new RetentionPolicy(0, Duration.ZERO, 0, 7, 4, 12, 4, ZoneOffset.UTC);
 
-  private final WrittenHistory history = new WrittenHistory(new Random(1), 64, 1, 0);
-  private final HistoryGround ground = new HistoryGround(() -> history.last().time());
-  private final List<Cut> all = new ArrayList<>(List.of(history.last()));
+  private final DiffGenerator history = new DiffGenerator(new Random(1), 64, 1, 0);
+  private final HistoryFixture fixture = new HistoryFixture(() -> history.lastCut().time());
+  private final List<Cut> all = new ArrayList<>(List.of(history.lastCut()));
   private int runs;
 
   @BeforeEach
   void backUp() throws Exception {
-    ground.start();
-    ground.add(64 * 512);
-    ground.takeImage(history, 0, 0, new Random(1));
+    fixture.start();
+    fixture.add(64 * 512);
+    fixture.addImage(history, 0, 0, new Random(1));
     set(POLICY);
   }
 
   @AfterEach
   void stop() throws InterruptedException {
-    ground.stop();
+    fixture.stop();
   }
 
   @Test
@@ -62,35 +62,35 @@ class YearsOfRetentionIT {
   }
 
   private void live(int days) throws Exception {
-    for (int day = 0; day < days; day++) passDay();
-    assertThat(ground.gids()).isEqualTo(wanted(7, 4, 12, 4));
-    for (long gid : ground.gids()) assertThat(ground.image(gid)).isEqualTo(history.at(gid));
-    DiffStore diffs = ground.histories.diffStore(HistoryGround.VOLUME);
-    assertThat(diffs.all()).hasSize(ground.gids().size() - 1).allMatch(kept -> kept.cuts() < 1000);
+    for (int day = 0; day < days; day++) simulateDay();
+    assertThat(fixture.gids()).isEqualTo(wanted(7, 4, 12, 4));
+    for (long gid : fixture.gids()) assertThat(fixture.image(gid)).isEqualTo(history.imageAt(gid));
+    DiffStore diffs = fixture.histories.diffStore(HistoryFixture.VOLUME);
+    assertThat(diffs.all()).hasSize(fixture.gids().size() - 1).allMatch(kept -> kept.cuts() < 1000);
 
     set(new RetentionPolicy(0, Duration.ZERO, 0, 2, 0, 0, 0, ZoneOffset.UTC));
-    for (int day = 0; day < 6; day++) passDay();
-    assertThat(ground.gids()).as("a shortened policy waits").isEqualTo(wanted(7, 4, 12, 4));
-    passDay();
-    passDay();
-    assertThat(ground.gids()).isEqualTo(wanted(2, 0, 0, 0));
+    for (int day = 0; day < 6; day++) simulateDay();
+    assertThat(fixture.gids()).as("a shortened policy waits").isEqualTo(wanted(7, 4, 12, 4));
+    simulateDay();
+    simulateDay();
+    assertThat(fixture.gids()).isEqualTo(wanted(2, 0, 0, 0));
   }
 
   private void set(RetentionPolicy policy) throws Exception {
-    run(HistoryGround.setRetention(policy));
+    run(HistoryFixture.setRetentionWork(policy));
   }
 
-  private void passDay() throws Exception {
+  private void simulateDay() throws Exception {
     for (int i = 0; i < DIFFS_IN_DAY; i++) {
       history.write(2);
-      ground.send(history.mergedCuts(CUTS_IN_DAY / DIFFS_IN_DAY, 40));
-      all.add(history.last());
+      fixture.send(history.mergedCuts(CUTS_IN_DAY / DIFFS_IN_DAY, 40));
+      all.add(history.lastCut());
     }
     run(new Work.Retain());
   }
 
   private void run(Work work) throws Exception {
-    OperationReport report = ground.run("run-" + runs++, work);
+    OperationReport report = fixture.run("run-" + runs++, work);
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
   }
 

@@ -48,7 +48,7 @@ class RetentionEvaluatorTest {
     return points.stream().map(new RetentionEvaluator(policy, points, held)::decide).toList();
   }
 
-  private static List<Long> kept(RetentionPolicy policy, List<Point> points) {
+  private static List<Long> retainedGids(RetentionPolicy policy, List<Point> points) {
     return decide(policy, points, _ -> false).stream()
         .filter(RemovalDecision::isRetained)
         .map(RemovalDecision::gid)
@@ -56,9 +56,9 @@ class RetentionEvaluatorTest {
   }
 
   @Test
-  void theLatestPointsAndTheFirstOfEachOfSevenDaysAreKept() {
+  void theLatestPointsAndTheFirstOfEachOfSevenDaysAreRetained() {
     List<Point> points = every(Duration.ofHours(6), 4 * 30);
-    List<Long> kept = kept(policy(3, 0, 0, 0), points);
+    List<Long> kept = retainedGids(policy(3, 0, 0, 0), points);
     assertThat(kept).contains(117L, 118L, 119L).hasSize(10);
   }
 
@@ -67,7 +67,7 @@ class RetentionEvaluatorTest {
   void agesCountFromTheNewestPoint() {
     List<Point> points = every(Duration.ofMinutes(1), 60);
     RetentionPolicy within = new RetentionPolicy(0, Duration.ofMinutes(10), 0, 0, 0, 0, 0, BERLIN);
-    assertThat(kept(within, points)).hasSize(12).contains(49L, 59L).doesNotContain(48L);
+    assertThat(retainedGids(within, points)).hasSize(12).contains(49L, 59L).doesNotContain(48L);
   }
 
   /**
@@ -87,14 +87,14 @@ class RetentionEvaluatorTest {
   }
 
   @Test
-  void theOldestPointIsKeptUntilEnoughYearsAreCovered() {
+  void theOldestPointIsRetainedUntilEnoughYearsAreCovered() {
     List<Point> points = every(Duration.ofDays(30), 40);
-    assertThat(kept(policy(1, 0, 0, 5), points)).contains(0L);
-    assertThat(kept(policy(1, 0, 0, 3), points)).doesNotContain(0L);
+    assertThat(retainedGids(policy(1, 0, 0, 5), points)).contains(0L);
+    assertThat(retainedGids(policy(1, 0, 0, 3), points)).doesNotContain(0L);
   }
 
   @Test
-  void labelledAndHeldPointsAreKept() {
+  void labelledAndHeldPointsAreRetained() {
     List<Point> points = new ArrayList<>(every(Duration.ofDays(1), 30));
     points.set(3, point(3, points.get(3).time(), Optional.of("before-upgrade")));
     List<RemovalDecision> dispositions = decide(policy(1, 0, 0, 0), points, gid -> gid == 5);
@@ -124,6 +124,6 @@ class RetentionEvaluatorTest {
     List<Point> points = new ArrayList<>(every(Duration.ofDays(1), 10));
     for (int i = 0; i < 100; i++)
       points.add(point(100 + i, points.get(9).time().plusSeconds(60L + i), Optional.empty()));
-    assertThat(kept(policy(10, 0, 0, 0), points)).contains(3L, 4L, 5L, 6L, 7L, 8L, 9L);
+    assertThat(retainedGids(policy(10, 0, 0, 0), points)).contains(3L, 4L, 5L, 6L, 7L, 8L, 9L);
   }
 }

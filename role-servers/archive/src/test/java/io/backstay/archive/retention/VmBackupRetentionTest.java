@@ -54,7 +54,7 @@ class VmBackupRetentionTest {
   }
 
   @Test
-  void aMomentIsKeptWhileAnyDiskKeepsIt() {
+  void aVmBackupIsRetainedWhileAnyDiskRetainsIt() {
     List<Point> first = points(0, 10, 20, 30);
     List<Point> second = points(0, 10, 20); // its newest backup failed
     assertThat(staying(first, List.of())).containsExactly(0L, 30L);
@@ -79,7 +79,7 @@ class VmBackupRetentionTest {
   }
 
   @Test
-  void disksOfTheSameMachineBelongTogether() {
+  void disksOfTheSameVmBelongTogether() {
     ArchiveVolume disk = volume("web-vda", "disk of VM 1: vda");
     ArchiveVolume other = volume("web-vdb", "disk of VM 1: vdb");
     ArchiveVolume foreign = volume("db-vda", "disk of VM 2: vda");

@@ -3,7 +3,7 @@ package io.backstay.sim.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.sim.SimulatedPool;
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,20 +24,20 @@ class FlowSimulationIT {
    */
   private static final long FIRST = 2_000_000;
 
-  private static Length length() {
-    return Sample.isSoak() ? Length.LONG : Length.SHORT;
+  private static SimulationLength length() {
+    return CaseSampler.isSoak() ? SimulationLength.LONG : SimulationLength.SHORT;
   }
 
   @Test
   void everyMomentIsRestoredExactlyDespiteFaults() {
-    Sample.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(FlowSimulationIT::live);
+    CaseSampler.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(FlowSimulationIT::live);
   }
 
   /** Rules Q13 to Q17. */
   @Test
   @Tag("campaign")
   void soItIsWithArchivesOnPoolsWhoseDisksFail() {
-    Sample.ofSeeds(SimulatedPool.FIRST_SEED, 2, SEEDS / 5).forEach(FlowSimulationIT::live);
+    CaseSampler.ofSeeds(SimulatedPool.FIRST_SEED, 2, SEEDS / 5).forEach(FlowSimulationIT::live);
   }
 
   @Test
@@ -59,7 +59,8 @@ class FlowSimulationIT {
     assertThat(result.failure())
         .as(() ->
             "seed %d; replay: %s%n%s"
-                .formatted(seed, length().replay(seed), String.join("\n", result.lastLines())))
+                .formatted(
+                    seed, length().replayCommand(seed), String.join("\n", result.lastLines())))
         .isEmpty();
     return result;
   }

@@ -2,19 +2,19 @@ package io.backstay.sim.flow;
 
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
-import io.backstay.server.GroupKeys;
-import io.backstay.sim.Chaos;
-import io.backstay.sim.DirectMemory;
-import io.backstay.sim.Engine;
+import io.backstay.server.FixedGroupKeys;
+import io.backstay.sim.DirectMemoryReclaimer;
+import io.backstay.sim.FakeWorkflowEngine;
 import io.backstay.sim.Fault;
+import io.backstay.sim.FaultScheduler;
+import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedGroup;
-import io.backstay.sim.SimulatedNode;
+import io.backstay.sim.SimulatedHost;
 import io.backstay.sim.SimulatedServer;
 import io.backstay.sim.StoredRun;
 import io.backstay.sim.Trace;
 import io.backstay.sim.TracedLog;
-import io.backstay.sim.Violation;
 import io.backstay.sim.WorldResult;
 import io.backstay.storage.log.LoggedVolume;
 import java.io.IOException;
@@ -40,7 +40,7 @@ import java.util.stream.Stream;
  * </pre>
  */
 public final class FlowWorld {
-  private static final GroupKeys KEYS = new GroupKeys();
+  private static final FixedGroupKeys KEYS = new FixedGroupKeys();
   private static final long STEPS_MAX = 1_500_000;
   private static final long POLL_INTERVAL_STEPS = 1_000;
   private static final Duration ACTING_MAX = Duration.ofHours(8);
@@ -80,123 +80,137 @@ public final class FlowWorld {
   }
 
   private final long seed;
-  private final Length length;
+  private final SimulationLength length;
   private final Trace trace;
   private final SeededScheduler scheduler;
   private final RandomGenerator random;
-  private final Landscape landscape;
-  private final Chaos chaos;
-  private final Promises promises;
+  private final GroupTopology groupTopology;
+  private final FaultScheduler faultScheduler;
+  private final FlowReplyChecker replyChecker;
   private final SimulatedGroup group;
-  private final Engine engine;
-  private final Ills ills = new Ills();
-  private final Restores restores = new Restores();
-  private final List<FlowVolume> volumes = new ArrayList<>();
-  private final List<Customers> customers = new ArrayList<>();
-  private final FlowFaults faults;
-  private final Custody custody;
-  private final Clocks clocks;
-  private final Loans loans;
-  private final Operators operators;
-  private final Settlement settlement;
+  private final FakeWorkflowEngine engine;
+  private final DiskFaultTracker faultTracker = new DiskFaultTracker();
+  private final RestoreChecker restores = new RestoreChecker();
+  private final List<FlowVolumeModel> volumes = new ArrayList<>();
+  private final List<ClientWorkload> customers = new ArrayList<>();
+  private final FlowFaultInjector faults;
+  private final DurabilityChecker durabilityChecker;
+  private final ClockModel clocks;
+  private final ExportWorkload exportWorkload;
+  private final OperatorWorkload operators;
+  private final ConvergenceChecker convergenceChecker;
   private Optional<Throwable> failure = Optional.empty();
   private boolean over;
 
-  private FlowWorld(long seed, Length length, Optional<Consumer<String>> listener) {
+  private FlowWorld(long seed, SimulationLength length, Optional<Consumer<String>> listener) {
     this.seed = seed;
     this.length = length;
     this.trace = new Trace(listener);
     this.scheduler = new SeededScheduler(seed, trace);
     this.random = scheduler.splitRandom();
-    this.landscape = Landscape.random(random);
-    this.chaos = new Chaos(scheduler, FlowFaults.POSSIBLE, Chaos.Tempo.HOURS);
-    this.promises = new Promises(scheduler::nanos, this::seesAll);
+    this.groupTopology = GroupTopology.random(random);
+    this.faultScheduler =
+        new FaultScheduler(scheduler, FlowFaultInjector.POSSIBLE, FaultScheduler.TimeScale.HOURS);
+    this.replyChecker = new FlowReplyChecker(scheduler::nanos, this::seesAll);
     this.group =
-        new SimulatedGroup(scheduler, KEYS, promises, chaos::beforeDisk, landscape.seats());
+        new SimulatedGroup(
+            scheduler, KEYS, replyChecker, faultScheduler::beforeDisk, groupTopology.seats());
     group.addPools(seed);
-    group.wire().beforeEachOperation(chaos::beforeNetwork);
-    group.onBegin(this::begins);
-    this.engine = new Engine(group);
-    for (VolumeRecord record : landscape.volumes()) {
-      Optional<String> standby = Optional.ofNullable(landscape.standbys().get(record.volume()));
-      volumes.add(new FlowVolume(record, standby, scheduler::nanos));
+    group.wire().beforeEachOperation(faultScheduler::beforeNetwork);
+    group.onServerStart(this::begins);
+    this.engine = new FakeWorkflowEngine(group);
+    for (VolumeRecord record : groupTopology.volumes()) {
+      Optional<String> standby = Optional.ofNullable(groupTopology.standbys().get(record.volume()));
+      volumes.add(new FlowVolumeModel(record, standby, scheduler::nanos));
     }
-    volumes.forEach(promises::add);
-    this.custody = new Custody(group, volumes);
-    this.clocks = new Clocks(scheduler::nanos);
-    this.faults = new FlowFaults(group, engine, chaos, ills, volumes, custody, clocks, length);
-    FlowScripts scripts = new FlowScripts(group);
-    this.loans = new Loans(group, engine, scripts, promises, ills);
-    this.operators =
-        new Operators(
+    volumes.forEach(replyChecker::add);
+    this.durabilityChecker = new DurabilityChecker(group, volumes);
+    this.clocks = new ClockModel(scheduler::nanos);
+    this.faults =
+        new FlowFaultInjector(
             group,
             engine,
-            chaos,
-            scripts,
-            promises,
-            restores,
-            loans,
+            faultScheduler,
+            faultTracker,
             volumes,
-            new Settings(seed),
-            new Movers(group, scripts, seed),
+            durabilityChecker,
+            clocks,
+            length);
+    FlowWorkflowScripts scripts = new FlowWorkflowScripts(group);
+    this.exportWorkload = new ExportWorkload(group, engine, scripts, replyChecker, faultTracker);
+    this.operators =
+        new OperatorWorkload(
+            group,
+            engine,
+            faultScheduler,
+            scripts,
+            replyChecker,
+            restores,
+            exportWorkload,
+            volumes,
+            new SettingsMutator(seed),
+            new PlacementWorkload(group, scripts, seed),
             clocks);
-    this.settlement = new Settlement(group, engine, operators, custody, loans, clocks, length);
+    this.convergenceChecker =
+        new ConvergenceChecker(
+            group, engine, operators, durabilityChecker, exportWorkload, clocks, length);
   }
 
   /** If its disk was failing when an archive started, the archive skips the unreadable files. */
   private boolean seesAll(String server) {
-    return !ills.areFeltBy(group.server(server));
+    return !faultTracker.isAffected(group.server(server));
   }
 
   private void begins(String server) {
-    ills.begins(group.server(server));
-    chaos.begins(server);
+    faultTracker.onProcessStart(group.server(server));
+    faultScheduler.onProcessStart(server);
   }
 
-  public static Result run(long seed, Length length, Optional<Consumer<String>> listener) {
+  public static Result run(
+      long seed, SimulationLength length, Optional<Consumer<String>> listener) {
     FlowWorld world = new FlowWorld(seed, length, listener);
     return world.turn(world::live);
   }
 
   /** The events of one volume, in a world without other faults. */
-  interface Tale {
-    void tell(FlowWorld world, FlowVolume volume) throws Exception;
+  interface VolumeScenario {
+    void run(FlowWorld world, FlowVolumeModel volume) throws Exception;
   }
 
   /** Runs a short world with only these events, which start once the clients are writing. */
-  static Result tell(long seed, Tale tale) {
-    FlowWorld world = new FlowWorld(seed, Length.SHORT, Optional.empty());
+  static Result runScenario(long seed, VolumeScenario volumeScenario) {
+    FlowWorld world = new FlowWorld(seed, SimulationLength.SHORT, Optional.empty());
     return world.turn(() -> {
       world.begin();
-      tale.tell(world, world.volumes.getFirst());
+      volumeScenario.run(world, world.volumes.getFirst());
     });
   }
 
-  Operators operators() {
+  OperatorWorkload operators() {
     return operators;
   }
 
   /** The next flush of the volume's data device fails. */
-  void failDataFlush(FlowVolume volume) {
-    SimulatedNode node = group.server(volume.record().storage()).node();
-    ills.befall(node);
+  void failDataFlush(FlowVolumeModel volume) {
+    SimulatedHost node = group.server(volume.record().storage()).host();
+    faultTracker.recordFault(node);
     node.disk().failNextFlush(volume.record().device());
   }
 
   // ---- the simulation
 
   /** The events of a world, run by one of its threads. */
-  interface Story {
-    void tell() throws Exception;
+  interface WorldScenario {
+    void run() throws Exception;
   }
 
-  private Thread fork(String name, Story story) {
+  private Thread fork(String name, WorldScenario worldScenario) {
     return scheduler.fork(
-        group.world(),
+        group.worldProcess(),
         name,
         () -> {
           try {
-            story.tell();
+            worldScenario.run();
           } catch (RuntimeException e) {
             throw e;
           } catch (Exception e) {
@@ -205,12 +219,12 @@ public final class FlowWorld {
         });
   }
 
-  private Result turn(Story story) {
+  private Result turn(WorldScenario worldScenario) {
     try (TracedLog log = new TracedLog(scheduler)) {
       fork(
           "story",
           () -> {
-            story.tell();
+            worldScenario.run();
             over = true;
           });
       while (!over) step();
@@ -225,37 +239,38 @@ public final class FlowWorld {
         trace.hash(),
         scheduler.steps(),
         scheduler.nanos(),
-        chaos.counts(),
-        promises.counts(),
-        customers.stream().mapToInt(Customers::requests).sum(),
-        legs().mapToInt(Leg::compared).sum(),
-        legs().mapToInt(leg -> leg.generations().snapshots()).sum(),
-        legs().mapToInt(leg -> leg.generations().overflows()).sum(),
-        restores.compared(),
+        faultScheduler.counts(),
+        replyChecker.counts(),
+        customers.stream().mapToInt(ClientWorkload::requests).sum(),
+        storageCopies().mapToInt(StorageCopyModel::comparisons).sum(),
+        storageCopies().mapToInt(copyModel -> copyModel.gidHistory().snapshots()).sum(),
+        storageCopies().mapToInt(copyModel -> copyModel.gidHistory().overflows()).sum(),
+        restores.comparisons(),
         failure,
         trace.lastLines());
   }
 
-  private Stream<Leg> legs() {
-    return volumes.stream().flatMap(volume -> volume.legs().stream());
+  private Stream<StorageCopyModel> storageCopies() {
+    return volumes.stream().flatMap(volume -> volume.storageCopies().stream());
   }
 
   private void step() throws IOException {
     if (!scheduler.step())
-      throw new Violation("9", "nothing can happen any more\n" + scheduler.stacks());
-    if (!promises.violations().isEmpty()) throw promises.violations().getFirst();
-    if (!scheduler.escaped().isEmpty()) throw new EscapedException(scheduler.escaped().getFirst());
-    if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) custody.poll();
-    DirectMemory.keepFree();
+      throw new InvariantViolation("9", "nothing can happen any more\n" + scheduler.stacks());
+    if (!replyChecker.violations().isEmpty()) throw replyChecker.violations().getFirst();
+    if (!scheduler.uncaughtErrors().isEmpty())
+      throw new UncaughtException(scheduler.uncaughtErrors().getFirst());
+    if (scheduler.steps() % POLL_INTERVAL_STEPS == 0) durabilityChecker.check();
+    DirectMemoryReclaimer.reclaimIfNeeded();
     if (scheduler.steps() > STEPS_MAX)
-      throw new Violation("9", "it has no end\n" + scheduler.stacks());
+      throw new InvariantViolation("9", "it has no end\n" + scheduler.stacks());
   }
 
   /** An error that terminated a thread. */
-  private static final class EscapedException extends RuntimeException {
+  private static final class UncaughtException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    private EscapedException(Throwable cause) {
+    private UncaughtException(Throwable cause) {
       super(cause.toString(), cause);
     }
   }
@@ -263,95 +278,99 @@ public final class FlowWorld {
   // ---- the events
 
   private void begin() throws IOException, InterruptedException {
-    group.begin();
+    group.start();
     makeDevices();
-    for (FlowVolume volume : volumes) {
+    for (FlowVolumeModel volume : volumes) {
       operators.add(volume);
       if (volume.standby().isPresent())
-        operators.movers().addStandby(volume, volume.standby().get());
+        operators.placementWorkload().addStandby(volume, volume.standby().get());
     }
-    openForCustomers();
+    startClients();
   }
 
   private void live() throws IOException, InterruptedException {
     begin();
     boolean calmBeginning = random.nextInt(4) > 0;
     if (!calmBeginning) beginChaos();
-    for (FlowVolume volume : volumes) operators.backUp(volume, volume.record().primary());
+    for (FlowVolumeModel volume : volumes) operators.backUp(volume, volume.record().primary());
     if (calmBeginning) beginChaos();
     List<Thread> acting = new ArrayList<>();
     int many = 1 + random.nextInt(length.operatorsMax());
     for (int i = 0; i < many; i++) {
       int runs = 1 + random.nextInt(length.runsMax());
-      long pauseNanosMax = Duration.ofSeconds(1L << random.nextInt(length.pauses())).toNanos();
+      long pauseNanosMax =
+          Duration.ofSeconds(1L << random.nextInt(length.pauseExponent())).toNanos();
       acting.add(fork("operator", () -> operators.act(runs, pauseNanosMax)));
     }
     fork("attendant", this::attend);
     awaitActing(acting);
-    chaos.end();
-    faults.heal();
+    faultScheduler.disable();
+    faults.repairDisk();
     startAnewWhoseDiskFailed();
-    loans.hurry();
-    settlement.await("the exports are closed", ENDS_WITHIN, loans::areReturned);
-    settlement.await(
+    exportWorkload.closeEarly();
+    convergenceChecker.await("the exports are closed", ENDS_WITHIN, exportWorkload::areClosed);
+    convergenceChecker.await(
         "the runs", ENDS_WITHIN, () -> engine.runs().stream().noneMatch(StoredRun::isOpen));
-    for (Thread one : acting) one.join();
-    customers.forEach(Customers::rest);
-    loans.takeTime();
-    settlement.settle(volumes, length.restoresMax());
-    custody.poll();
-    settlement.lend(volumes);
-    group.nodes().forEach(faults::losePower);
-    settlement.settle(volumes, Math.max(1, length.restoresMax() / 2));
-    settlement.collect();
-    custody.poll();
+    for (Thread thread : acting) thread.join();
+    customers.forEach(ClientWorkload::quiesce);
+    exportWorkload.closeOnSchedule();
+    convergenceChecker.settle(volumes, length.restoresMax());
+    durabilityChecker.check();
+    convergenceChecker.openExports(volumes);
+    group.hosts().forEach(faults::losePower);
+    convergenceChecker.settle(volumes, Math.max(1, length.restoresMax() / 2));
+    convergenceChecker.checkAndCloseExports();
+    durabilityChecker.check();
   }
 
   private void makeDevices() throws IOException {
-    for (FlowVolume volume : volumes) {
+    for (FlowVolumeModel volume : volumes) {
       String data = volume.record().device();
       if (data.startsWith("/dev/"))
         group
             .server(volume.record().storage())
-            .node()
-            .make(data, random.nextBoolean(), volume.record().sizeBytes());
+            .host()
+            .createZeroed(data, random.nextBoolean(), volume.record().sizeBytes());
     }
   }
 
-  private void openForCustomers() {
-    for (FlowVolume volume : volumes) {
-      for (Leg leg : volume.legs()) {
-        Customers theirs = new Customers(group, volume, leg, ills, landscape.uniform(), length);
+  private void startClients() {
+    for (FlowVolumeModel volume : volumes) {
+      for (StorageCopyModel copyModel : volume.storageCopies()) {
+        ClientWorkload theirs =
+            new ClientWorkload(
+                group, volume, copyModel, faultTracker, groupTopology.uniform(), length);
         customers.add(theirs);
-        fork("customers", theirs::attend);
+        fork("customers", theirs::run);
       }
     }
   }
 
   private void beginChaos() {
-    chaos.begin(faults);
-    fork("chaos", chaos::run);
+    faultScheduler.enable(faults);
+    fork("chaos", faultScheduler::run);
   }
 
   /** A storage with healthy disks must serve its volumes soon, without any command. */
   private void attend() throws InterruptedException {
-    Map<Leg, Long> wellSince = new HashMap<>();
+    Map<StorageCopyModel, Long> wellSince = new HashMap<>();
     while (!over) {
       scheduler.sleep(Duration.ofSeconds(20).toNanos() + random.nextLong(20_000_000_000L));
-      for (FlowVolume volume : volumes) {
-        for (Leg leg : volume.legs()) {
-          SimulatedServer storage = group.server(leg.storage());
-          boolean mayBeSo = !storage.servesSince(SERVED_WITHIN) || ills.actOn(storage.node());
-          wellSince.putIfAbsent(leg, scheduler.nanos());
-          if (mayBeSo || serves(storage, volume)) wellSince.put(leg, scheduler.nanos());
-          if (scheduler.nanos() - wellSince.get(leg) > SERVED_WITHIN.toNanos())
-            throw new Violation("6", storage.name() + " does not serve " + volume.name());
+      for (FlowVolumeModel volume : volumes) {
+        for (StorageCopyModel copyModel : volume.storageCopies()) {
+          SimulatedServer storage = group.server(copyModel.storage());
+          boolean mayBeSo =
+              !storage.hasServedFor(SERVED_WITHIN) || faultTracker.isFailing(storage.host());
+          wellSince.putIfAbsent(copyModel, scheduler.nanos());
+          if (mayBeSo || serves(storage, volume)) wellSince.put(copyModel, scheduler.nanos());
+          if (scheduler.nanos() - wellSince.get(copyModel) > SERVED_WITHIN.toNanos())
+            throw new InvariantViolation("6", storage.name() + " does not serve " + volume.name());
         }
       }
     }
   }
 
-  private boolean serves(SimulatedServer storage, FlowVolume volume) {
+  private boolean serves(SimulatedServer storage, FlowVolumeModel volume) {
     return group
         .export(storage, volume.name())
         .filter(export -> ((LoggedVolume) export).failure().isEmpty())
@@ -364,7 +383,7 @@ public final class FlowWorld {
    */
   private void startAnewWhoseDiskFailed() {
     for (SimulatedServer server : group.servers()) {
-      if (server.self().role() == Role.ARCHIVE && ills.areFeltBy(server)) server.die();
+      if (server.self().role() == Role.ARCHIVE && faultTracker.isAffected(server)) server.kill();
     }
   }
 

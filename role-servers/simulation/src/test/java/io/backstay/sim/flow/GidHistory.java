@@ -1,10 +1,10 @@
 package io.backstay.sim.flow;
 
 import io.backstay.model.Cut;
-import io.backstay.sim.Violation;
-import io.backstay.sim.log.Moments;
+import io.backstay.sim.InvariantViolation;
+import io.backstay.sim.log.MomentResolver;
 import io.backstay.sim.log.VolumeHistory;
-import io.backstay.sim.log.VolumeHistory.Extent;
+import io.backstay.sim.log.VolumeHistory.MomentRange;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LogPosition;
 import io.backstay.storage.log.LoggedVolume;
@@ -24,16 +24,16 @@ import java.util.TreeMap;
 final class GidHistory {
   private final String volume;
   private final VolumeHistory history;
-  private final TreeMap<Long, Generation> all = new TreeMap<>();
-  private final Map<Integer, Ended> ended = new HashMap<>();
+  private final TreeMap<Long, GidInfo> all = new TreeMap<>();
+  private final Map<Integer, DiscardedSession> ended = new HashMap<>();
   private final Map<Integer, Long> released = new HashMap<>();
   private int session;
-  private int polls;
+  private int checks;
   private int snapshots;
   private int overflows;
 
   /** What is known about one gid. */
-  private static final class Generation {
+  private static final class GidInfo {
     private Optional<Cut> cut = Optional.empty();
 
     /**
@@ -48,14 +48,14 @@ final class GidHistory {
     private boolean isPromised;
     private boolean mayBeMerged;
     private Optional<long[]> image = Optional.empty();
-    private List<Extent> moments = List.of();
+    private List<MomentRange> moments = List.of();
   }
 
   /**
    * A session whose log was discarded, automatically or by an operator. The part that was already
    * sent is kept.
    */
-  private record Ended(OptionalLong sentUpTo) {}
+  private record DiscardedSession(OptionalLong sentUpTo) {}
 
   GidHistory(String volume, VolumeHistory history) {
     this.volume = volume;
@@ -75,22 +75,22 @@ final class GidHistory {
     return session;
   }
 
-  private Generation of(long gid) {
-    return all.computeIfAbsent(gid, _ -> new Generation());
+  private GidInfo of(long gid) {
+    return all.computeIfAbsent(gid, _ -> new GidInfo());
   }
 
   // ---- reports
 
   /** Adds a cut from any source. */
-  void see(Cut cut, String where) {
-    Generation known = of(cut.gid());
+  void recordCut(Cut cut, String where) {
+    GidInfo known = of(cut.gid());
     if (known.cut.isPresent()
         && (known.cut.get().lsid() != cut.lsid() || known.cut.get().session() != cut.session()))
-      throw new Violation(
+      throw new InvariantViolation(
           "M1", "%s of %s at %s was %s".formatted(cut, volume, where, known.cut.get()));
     if (known.cut.isPresent()) return;
     known.cut = Optional.of(cut);
-    known.ceiling = Math.min(known.ceiling, history.asked());
+    known.ceiling = Math.min(known.ceiling, history.latestMoment());
   }
 
   /**
@@ -98,51 +98,52 @@ final class GidHistory {
    *
    * @param floor the acknowledged moment at the time of the request
    */
-  void snapshot(Cut cut, long floor) {
-    see(cut, "a snapshot");
-    Generation known = of(cut.gid());
+  void recordSnapshot(Cut cut, long floor) {
+    recordCut(cut, "a snapshot");
+    GidInfo known = of(cut.gid());
     known.floor = Math.max(known.floor, floor);
     if (!known.isPromised) snapshots++;
     known.isPromised = true;
   }
 
   /** Called when a full backup has finished at this gid. */
-  void backedUp(long gid, long floor) {
-    Generation known = of(gid);
+  void recordBackup(long gid, long floor) {
+    GidInfo known = of(gid);
     known.floor = Math.max(known.floor, floor);
-    known.ceiling = Math.min(known.ceiling, history.asked());
+    known.ceiling = Math.min(known.ceiling, history.latestMoment());
   }
 
   /** Called when an operator discards the log of the session. */
-  void reset(int number) {
-    ended.putIfAbsent(number, new Ended(OptionalLong.empty()));
+  void recordReset(int number) {
+    ended.putIfAbsent(number, new DiscardedSession(OptionalLong.empty()));
   }
 
   /** Checks the volume's own reports, on a thread of its process. */
-  void poll(LoggedVolume served) {
-    int mine = ++polls;
+  void check(LoggedVolume served) {
+    int mine = ++checks;
     LogPosition before = served.position();
     LogHistory now = served.history();
     LogPosition after = served.position();
     // A later check has started meanwhile.
-    if (mine != polls) return;
+    if (mine != checks) return;
     int number = now.session().number();
     if (number < session)
-      throw new Violation("M2", "%s is in %s after %d".formatted(volume, now.session(), session));
+      throw new InvariantViolation(
+          "M2", "%s is in %s after %d".formatted(volume, now.session(), session));
     session = number;
     for (Cut cut : now.cuts()) {
-      see(cut, "its storage");
+      recordCut(cut, "its storage");
       if (cut.lsid() > after.durable())
-        throw new Violation("M1", "%s is not durable yet: %s".formatted(cut, after));
+        throw new InvariantViolation("M1", "%s is not durable yet: %s".formatted(cut, after));
     }
     if (now.session().isLocal()) return;
-    if (now.discarded().isPresent()) givenUp(number, now.discarded().get());
+    if (now.discarded().isPresent()) recordDiscardedLog(number, now.discarded().get());
     else if (!ended.containsKey(number)) released.merge(number, before.oldest(), Math::max);
   }
 
-  private void givenUp(int number, LogHistory.DiscardedLog mark) {
+  private void recordDiscardedLog(int number, LogHistory.DiscardedLog mark) {
     if (!ended.containsKey(number)) overflows++;
-    ended.put(number, new Ended(OptionalLong.of(mark.sentUpTo())));
+    ended.put(number, new DiscardedSession(OptionalLong.of(mark.sentUpTo())));
   }
 
   /** Whether the log of the session was discarded, automatically or by an operator. */
@@ -160,7 +161,7 @@ final class GidHistory {
     long most = released.getOrDefault(number, 0L);
     List<Cut> below =
         all.values().stream()
-            .flatMap(one -> one.cut.stream())
+            .flatMap(generation -> generation.cut.stream())
             .filter(cut -> isIn(cut, number, most))
             .toList();
     if (below.isEmpty()) return OptionalLong.empty();
@@ -175,18 +176,18 @@ final class GidHistory {
   /** The first gid of the session so far. */
   OptionalLong firstGid(int number) {
     return all.entrySet().stream()
-        .filter(one -> one.getValue().cut.filter(cut -> cut.session() == number).isPresent())
+        .filter(entry -> entry.getValue().cut.filter(cut -> cut.session() == number).isPresent())
         .mapToLong(Map.Entry::getKey)
         .min();
   }
 
   /** Reported snapshots of the session that were not lost in an overflow. */
-  List<Long> promised(int number) {
-    Optional<Ended> end = Optional.ofNullable(ended.get(number));
-    long sent = end.map(one -> one.sentUpTo().orElse(-1)).orElse(Long.MAX_VALUE);
+  List<Long> promisedGids(int number) {
+    Optional<DiscardedSession> end = Optional.ofNullable(ended.get(number));
+    long sent = end.map(ended -> ended.sentUpTo().orElse(-1)).orElse(Long.MAX_VALUE);
     return all.entrySet().stream()
-        .filter(one -> one.getValue().isPromised)
-        .filter(one -> one.getValue().cut.filter(cut -> isIn(cut, number, sent)).isPresent())
+        .filter(entry -> entry.getValue().isPromised)
+        .filter(entry -> entry.getValue().cut.filter(cut -> isIn(cut, number, sent)).isPresent())
         .map(Map.Entry::getKey)
         .toList();
   }
@@ -202,9 +203,9 @@ final class GidHistory {
   }
 
   /** Time of the newest cut. */
-  Optional<Instant> newest() {
+  Optional<Instant> newestCutTime() {
     return all.values().stream()
-        .flatMap(one -> one.cut.stream())
+        .flatMap(generation -> generation.cut.stream())
         .map(Cut::time)
         .max(Instant::compareTo);
   }
@@ -216,19 +217,19 @@ final class GidHistory {
   }
 
   /** Called when the gid is no longer marked as kept. */
-  void mayBeMerged(long gid) {
+  void allowMerge(long gid) {
     of(gid).mayBeMerged = true;
   }
 
   // ---- restored data
 
   /** Checks a restored image (invariant 3). */
-  void restored(long gid, long[] image, String where) {
-    Generation known = of(gid);
+  void checkRestored(long gid, long[] image, String where) {
+    GidInfo known = of(gid);
     if (known.image.isPresent()) {
       int at = Arrays.mismatch(known.image.get(), image);
       if (at >= 0)
-        throw new Violation(
+        throw new InvariantViolation(
             "3",
             "gid %d of %s, %s: sector %d has write %d, before it had write %d"
                 .formatted(gid, volume, where, at, image[at], known.image.get()[at]));
@@ -236,15 +237,15 @@ final class GidHistory {
     }
     long floor = floor(gid);
     long ceiling = ceiling(gid);
-    known.moments = history.momentsOf(image, floor, Math.min(ceiling, history.asked()));
+    known.moments = history.momentsOf(image, floor, Math.min(ceiling, history.latestMoment()));
     if (known.moments.isEmpty()) throw never(gid, image, where, floor, ceiling);
     known.image = Optional.of(image);
     requireOrder(gid, where);
   }
 
-  private Violation never(long gid, long[] image, String where, long floor, long ceiling) {
-    List<Extent> ever = history.momentsOf(image, 0, history.asked());
-    return new Violation(
+  private InvariantViolation never(long gid, long[] image, String where, long floor, long ceiling) {
+    List<MomentRange> ever = history.momentsOf(image, 0, history.latestMoment());
+    return new InvariantViolation(
         "3",
         "gid %d of %s, %s, %s, differs from the volume from moment %d to %d; it was equal at %s; %s"
             .formatted(
@@ -259,45 +260,53 @@ final class GidHistory {
   }
 
   /** Whether the point may show the volume at this time. */
-  boolean mayBe(long gid, long nanos) {
-    Extent then = Moments.at(history, nanos);
+  boolean canMatchTime(long gid, long nanos) {
+    MomentRange then = MomentResolver.momentsAt(history, nanos);
     return momentsOf(gid).stream()
-        .anyMatch(one -> one.first() <= then.last() && then.first() <= one.last());
+        .anyMatch(extent -> extent.first() <= then.last() && then.first() <= extent.last());
   }
 
-  private List<Extent> momentsOf(long gid) {
-    Generation known = of(gid);
+  private List<MomentRange> momentsOf(long gid) {
+    GidInfo known = of(gid);
     if (known.image.isPresent()) return known.moments;
-    return List.of(new Extent(floor(gid), Math.min(ceiling(gid), history.asked())));
+    return List.of(new MomentRange(floor(gid), Math.min(ceiling(gid), history.latestMoment())));
   }
 
   private long floor(long gid) {
-    return all.headMap(gid, true).values().stream().mapToLong(one -> one.floor).max().orElseThrow();
+    return all.headMap(gid, true).values().stream()
+        .mapToLong(generation -> generation.floor)
+        .max()
+        .orElseThrow();
   }
 
   private long ceiling(long gid) {
     return all.tailMap(gid, true).values().stream()
-        .mapToLong(one -> one.ceiling)
+        .mapToLong(generation -> generation.ceiling)
         .min()
         .orElseThrow();
   }
 
   private void requireOrder(long newest, String where) {
     long moment = 0;
-    for (Map.Entry<Long, Generation> one : all.entrySet()) {
-      if (one.getValue().image.isEmpty()) continue;
+    for (Map.Entry<Long, GidInfo> entry : all.entrySet()) {
+      if (entry.getValue().image.isEmpty()) continue;
       long least = moment;
       moment =
-          one.getValue().moments.stream()
-              .filter(extent -> extent.last() >= least)
-              .mapToLong(extent -> Math.max(least, extent.first()))
+          entry.getValue().moments.stream()
+              .filter(momentRange -> momentRange.last() >= least)
+              .mapToLong(momentRange -> Math.max(least, momentRange.first()))
               .findFirst()
               .orElseThrow(() ->
-                  new Violation(
+                  new InvariantViolation(
                       "3",
                       "gid %d of %s, %s: gid %d shows the volume at %s, the one before it at %d or later"
                           .formatted(
-                              newest, volume, where, one.getKey(), one.getValue().moments, least)));
+                              newest,
+                              volume,
+                              where,
+                              entry.getKey(),
+                              entry.getValue().moments,
+                              least)));
     }
   }
 }

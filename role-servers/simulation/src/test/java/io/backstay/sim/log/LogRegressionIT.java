@@ -10,13 +10,13 @@ import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.seam.Env;
 import io.backstay.sim.SeededScheduler;
+import io.backstay.sim.SimulatedEnv;
 import io.backstay.sim.SimulatedProcess;
-import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
+import io.backstay.storage.log.FakeLogContexts;
 import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.storage.log.PartsOnDisk;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -37,11 +37,11 @@ class LogRegressionIT {
   private static final int BYTES = 1 << 20;
   private static final Duration SECOND = Duration.ofSeconds(1);
 
-  private interface Story {
-    void tell(Env env, MemoryDisk disk, LogContext context) throws Exception;
+  private interface WorldScenario {
+    void run(Env env, MemoryDisk disk, LogContext context) throws Exception;
   }
 
-  private static void tell(long seed, LogFullPolicy onFull, Story story) {
+  private static void runScenario(long seed, LogFullPolicy onFull, WorldScenario worldScenario) {
     Trace trace = new Trace(Optional.empty());
     SeededScheduler scheduler = new SeededScheduler(seed, trace);
     SimulatedProcess process = new SimulatedProcess("s1");
@@ -53,22 +53,22 @@ class LogRegressionIT {
         process,
         "story",
         () -> {
-          Env env = new SimulatedTime(scheduler, process, () -> 0);
+          Env env = new SimulatedEnv(scheduler, process, () -> 0);
           LogContext context =
-              PartsOnDisk.of(
+              FakeLogContexts.of(
                   disk, env, new LogSettings(TAIL_BYTES, SECOND, SECOND, onFull, 64 << 10));
           try {
             LoggedVolume.format(context, BYTES);
-            story.tell(env, disk, context);
+            worldScenario.run(env, disk, context);
             over[0] = true;
           } catch (Exception e) {
             throw new IllegalStateException(e);
           }
         });
-    while (!over[0] && scheduler.escaped().isEmpty() && scheduler.step())
+    while (!over[0] && scheduler.uncaughtErrors().isEmpty() && scheduler.step())
       assertThat(scheduler.steps()).as("%s", scheduler.stacks()).isLessThan(20_000);
     scheduler.abandonAll();
-    assertThat(scheduler.escaped()).as("seed %d:%n%s", seed, trace.lastLines()).isEmpty();
+    assertThat(scheduler.uncaughtErrors()).as("seed %d:%n%s", seed, trace.lastLines()).isEmpty();
     assertThat(over[0]).isTrue();
   }
 
@@ -80,7 +80,7 @@ class LogRegressionIT {
   /** Rule L6. Past bug: a stop waited for writers that were waiting for space in a full log. */
   @Test
   void aVolumeStopsEvenWhileWritersWaitForSpace() {
-    tell(
+    runScenario(
         1,
         LogFullPolicy.BLOCK,
         (env, disk, context) -> {
@@ -103,7 +103,7 @@ class LogRegressionIT {
   @Test
   void aVolumeStopsEvenWhenACutIsDue() {
     for (long seed = 0; seed < 60; seed++) {
-      tell(
+      runScenario(
           seed,
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
@@ -125,7 +125,7 @@ class LogRegressionIT {
   void aCutMadeWhileASessionStartsGetsItsGidOrComesTooLate() {
     for (long seed = 0; seed < 100; seed++) {
       Duration before = Duration.ofMillis(1000 - seed % 25);
-      tell(
+      runScenario(
           seed,
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
@@ -151,7 +151,7 @@ class LogRegressionIT {
    */
   @Test
   void aCutFailsWithTheReasonAfterADeviceFailure() {
-    tell(
+    runScenario(
         1,
         LogFullPolicy.OVERFLOW,
         (env, disk, context) -> {
@@ -175,7 +175,7 @@ class LogRegressionIT {
   @Test
   void theVolumeStaysProtectedWhileTheOverflowMarkCannotBeWritten() {
     for (long seed = 0; seed < 20; seed++) {
-      tell(
+      runScenario(
           seed,
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
@@ -191,7 +191,7 @@ class LogRegressionIT {
             assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class);
             assertThat(volume.history().isProtected()).isTrue();
-            disk.healFaults();
+            disk.clearFaults();
             env.sleep(Duration.ofSeconds(5));
             assertThat(volume.history().discarded()).isPresent();
             assertThat(answers).doesNotContain(Errno.EIO, Errno.ESHUTDOWN);

@@ -2,7 +2,7 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Sample;
+import io.backstay.twin.CaseSampler;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,23 +24,23 @@ class LogSimulationIT {
 
   @Test
   void noGuaranteedWriteIsLostHoweverAProcessDies() {
-    Sample.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(LogSimulationIT::live);
+    CaseSampler.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(LogSimulationIT::live);
   }
 
   @Test
   @Tag("campaign")
   void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 1; seed <= 20; seed++) {
-      LogResult once = live(seed);
-      LogResult again = live(seed);
+      LogWorldResult once = live(seed);
+      LogWorldResult again = live(seed);
       assertThat(again.hash()).as("seed %d", seed).isEqualTo(once.hash());
       assertThat(again.steps()).isEqualTo(once.steps());
       assertThat(again.nanos()).isEqualTo(once.nanos());
     }
   }
 
-  private static LogResult live(long seed) {
-    LogResult result = LogWorld.run(seed, Optional.empty());
+  private static LogWorldResult live(long seed) {
+    LogWorldResult result = LogWorld.run(seed, Optional.empty());
     assertThat(result.failure())
         .as(() ->
             "seed %d; replay: ./backstay simulate --log --seeds 1 --seed %d --verbose%n%s"

@@ -3,13 +3,13 @@ package io.backstay.sim.log;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.seam.Env;
-import io.backstay.sim.DirectMemory;
+import io.backstay.sim.DirectMemoryReclaimer;
+import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SeededScheduler;
+import io.backstay.sim.SimulatedEnv;
 import io.backstay.sim.SimulatedProcess;
-import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
 import io.backstay.sim.TracedLog;
-import io.backstay.sim.Violation;
 import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
@@ -35,7 +35,7 @@ import java.util.random.RandomGenerator;
  *   the last one:     nothing goes wrong any more
  * </pre>
  */
-public final class LogWorld implements Clients.Ground {
+public final class LogWorld implements SimulatedNbdClients.Context {
   private static final long STEPS_MAX = 2_000_000;
   private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final Duration LIFE_MAX = Duration.ofHours(2);
@@ -55,18 +55,18 @@ public final class LogWorld implements Clients.Ground {
   private final MemoryDisk disk = new MemoryDisk();
   private final SimulatedProcess world = new SimulatedProcess("world");
   private final ArrayDeque<ByteBuffer> buffers = new ArrayDeque<>();
-  private final Circumstances circumstances;
+  private final LogWorldConfig config;
   private final VolumeHistory history;
   private final CutsModel cuts;
-  private final Archive archive;
-  private final Mishaps mishaps;
-  private final Ends ends;
-  private final Stalls stalls;
-  private final Resizes resizes;
+  private final LogFollower logFollower;
+  private final DeviceFaultInjector faultInjector;
+  private final ExitPlanner exitPlanner;
+  private final StallInjector stalls;
+  private final ResizeWorkload resizes;
 
   private Optional<SimulatedProcess> living = Optional.empty();
   private MemoryDisk.Mount mount;
-  private final Tally tally = new Tally();
+  private final EventCounts eventCounts = new EventCounts();
   private boolean lostPower;
   private boolean tailTaken;
   private Optional<Throwable> failure = Optional.empty();
@@ -77,24 +77,23 @@ public final class LogWorld implements Clients.Ground {
     this.trace = new Trace(listener);
     this.scheduler = new SeededScheduler(seed, trace);
     this.random = scheduler.splitRandom();
-    this.circumstances = Circumstances.random(random);
-    this.resizes = new Resizes(seed, this, disk, circumstances.sectors());
-    this.history =
-        new VolumeHistory(circumstances.sectors(), resizes.sectorsMax(), scheduler::nanos);
-    this.cuts = new CutsModel(history, circumstances);
-    this.archive = new Archive(this, cuts, scheduler.splitRandom());
-    this.mishaps = new Mishaps(disk, scheduler.splitRandom(), this::say);
-    this.ends = new Ends(scheduler.splitRandom());
-    this.stalls = new Stalls(seed, scheduler);
+    this.config = LogWorldConfig.random(random);
+    this.resizes = new ResizeWorkload(seed, this, disk, config.sectors());
+    this.history = new VolumeHistory(config.sectors(), resizes.sectorsMax(), scheduler::nanos);
+    this.cuts = new CutsModel(history, config);
+    this.logFollower = new LogFollower(this, cuts, scheduler.splitRandom());
+    this.faultInjector = new DeviceFaultInjector(disk, scheduler.splitRandom(), this::trace);
+    this.exitPlanner = new ExitPlanner(scheduler.splitRandom());
+    this.stalls = new StallInjector(seed, scheduler);
     disk.beforeEachOperation(this::before);
   }
 
-  public static LogResult run(long seed, Optional<Consumer<String>> listener) {
+  public static LogWorldResult run(long seed, Optional<Consumer<String>> listener) {
     return new LogWorld(seed, listener).turn();
   }
 
-  Circumstances circumstances() {
-    return circumstances;
+  LogWorldConfig config() {
+    return config;
   }
 
   CutsModel cuts() {
@@ -107,13 +106,13 @@ public final class LogWorld implements Clients.Ground {
   }
 
   @Override
-  public boolean uniform() {
-    return circumstances.clients() == Circumstances.Asking.ALIKE;
+  public boolean isUniform() {
+    return config.clients() == LogWorldConfig.RequestPattern.ALIKE;
   }
 
   @Override
-  public boolean alone() {
-    return circumstances.clients() == Circumstances.Asking.ALONE;
+  public boolean isSingleClient() {
+    return config.clients() == LogWorldConfig.RequestPattern.ALONE;
   }
 
   @Override
@@ -122,22 +121,22 @@ public final class LogWorld implements Clients.Ground {
   }
 
   @Override
-  public void say(String what) {
-    trace.line(scheduler.nanos(), living.map(SimulatedProcess::name).orElse("world"), what);
+  public void trace(String what) {
+    trace.addLine(scheduler.nanos(), living.map(SimulatedProcess::name).orElse("world"), what);
   }
 
   // ---- the simulation
 
-  private LogResult turn() {
+  private LogWorldResult turn() {
     try (TracedLog lines = new TracedLog(scheduler)) {
-      scheduler.fork(world, "story", this::tellQuietly);
+      scheduler.fork(world, "story", this::runScenarioUnchecked);
       while (!over) {
         if (!scheduler.step())
-          throw new Violation("9", "nothing can happen any more\n" + scheduler.stacks());
-        if (!scheduler.escaped().isEmpty()) throw scheduler.escaped().getFirst();
+          throw new InvariantViolation("9", "nothing can happen any more\n" + scheduler.stacks());
+        if (!scheduler.uncaughtErrors().isEmpty()) throw scheduler.uncaughtErrors().getFirst();
         if (scheduler.steps() > STEPS_MAX)
-          throw new Violation("9", "it has no end\n" + scheduler.stacks());
-        DirectMemory.keepFree();
+          throw new InvariantViolation("9", "it has no end\n" + scheduler.stacks());
+        DirectMemoryReclaimer.reclaimIfNeeded();
       }
     } catch (Throwable e) {
       // Any exception counts as a bug found with this seed.
@@ -145,23 +144,23 @@ public final class LogWorld implements Clients.Ground {
     } finally {
       scheduler.abandonAll();
     }
-    return new LogResult(
+    return new LogWorldResult(
         seed,
         trace.hash(),
         scheduler.steps(),
         scheduler.nanos(),
-        tally,
-        mishaps,
-        resizes.done(),
+        eventCounts,
+        faultInjector,
+        resizes.resizeCount(),
         cuts,
-        archive.compared(),
+        logFollower.comparisons(),
         failure,
         trace.lastLines());
   }
 
-  private void tellQuietly() {
+  private void runScenarioUnchecked() {
     try {
-      tell();
+      runScenario();
       over = true;
     } catch (IOException e) {
       throw new IllegalStateException(e);
@@ -172,61 +171,61 @@ public final class LogWorld implements Clients.Ground {
 
   /** Called before each operation of a disk or shared memory: the process may end here. */
   private void before(String operation) {
-    if (!scheduler.isRunning() || resizes.isOutside()) return;
+    if (!scheduler.isRunning() || resizes.isExternal()) return;
     SimulatedProcess process = scheduler.current().process();
     if (process.isDead()) SeededScheduler.parkForever();
     if (process == world) return;
-    trace.line(scheduler.nanos(), process.name(), operation);
-    if (ends.isAt(operation) || resizes.isAt()) {
-      end(ends.sudden());
+    trace.addLine(scheduler.nanos(), process.name(), operation);
+    if (exitPlanner.exitsBefore(operation) || resizes.exitsBefore()) {
+      end(exitPlanner.suddenExitKind());
       SeededScheduler.parkForever();
     }
-    if (random.nextDouble() < circumstances.yields()) Thread.yield();
-    stalls.before(operation);
+    if (random.nextDouble() < config.yields()) Thread.yield();
+    stalls.maybeStall(operation);
   }
 
-  private void end(Ends.End how) {
+  private void end(ExitPlanner.ExitKind how) {
     SimulatedProcess process = living.orElseThrow();
     living = Optional.empty();
-    ends.none();
-    say(process.name() + " ends: " + how);
+    exitPlanner.disarm();
+    trace(process.name() + " ends: " + how);
     scheduler.kill(process);
-    if (how == Ends.End.POWER_LOSS) {
-      tally.powerLosses++;
+    if (how == ExitPlanner.ExitKind.POWER_LOSS) {
+      eventCounts.powerLosses++;
       lostPower = true;
       disk.powerLoss(random);
     } else {
-      tally.deaths++;
+      eventCounts.deaths++;
       mount.die();
     }
   }
 
   /** From now on, there are no faults. */
-  boolean allIsWell() {
-    return mishaps.isOver();
+  boolean areFaultsDisabled() {
+    return faultInjector.isSuppressed();
   }
 
   @Override
   public boolean mayFail() {
-    return mishaps.mayFail();
+    return faultInjector.mayFail();
   }
 
   @Override
-  public void logWasRead() {
-    tally.logsRead++;
+  public void onLogRead() {
+    eventCounts.logsRead++;
   }
 
   /** Sometimes causes a fault for a while. */
   @Override
-  public void asked() {
-    long lasts = mishaps.maybe();
-    if (lasts > 0) scheduler.fork(world, "end of a mishap", () -> endMishap(lasts));
+  public void onRequestSent() {
+    long lasts = faultInjector.maybeInject();
+    if (lasts > 0) scheduler.fork(world, "end of a mishap", () -> endFault(lasts));
   }
 
-  private void endMishap(long after) {
+  private void endFault(long after) {
     try {
       scheduler.sleep(after);
-      mishaps.end();
+      faultInjector.repairAll();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -234,28 +233,32 @@ public final class LogWorld implements Clients.Ground {
 
   // ---- the events
 
-  private void tell() throws IOException, InterruptedException {
+  private void runScenario() throws IOException, InterruptedException {
     make();
     int many = 2 + random.nextInt(8);
     for (int i = 0; i < many; i++) {
-      ends.plan(circumstances.clients());
+      exitPlanner.plan(config.clients());
       live(1 + random.nextInt(1 << random.nextInt(3, 8)));
       if (random.nextInt(12) == 0) takeTail();
     }
-    mishaps.over();
-    for (Ends.End how : List.of(Ends.End.STOP, Ends.End.POWER_LOSS, Ends.End.STOP)) {
-      ends.inOrder(how);
+    faultInjector.suppressFaults();
+    for (ExitPlanner.ExitKind how :
+        List.of(
+            ExitPlanner.ExitKind.STOP,
+            ExitPlanner.ExitKind.POWER_LOSS,
+            ExitPlanner.ExitKind.STOP)) {
+      exitPlanner.planVoluntaryExit(how);
       live(random.nextInt(20));
     }
   }
 
   private void make() throws IOException {
     long data = (long) history.sectors() * VolumeHistory.SECTOR_BYTES;
-    resizes.makeDevice(data);
-    disk.addBlockDevice(LOG, circumstances.ringBytes() + SUPER_BYTES);
+    resizes.createDevice(data);
+    disk.addBlockDevice(LOG, config.ringBytes() + SUPER_BYTES);
     mount = disk.mount("world");
-    Env env = new SimulatedTime(scheduler, world, () -> 0);
-    LoggedVolume.format(context(env, circumstances.atFirst()), data);
+    Env env = new SimulatedEnv(scheduler, world, () -> 0);
+    LoggedVolume.format(context(env, config.initialSettings()), data);
   }
 
   private LogContext context(Env env, LogSettings settings) {
@@ -264,7 +267,7 @@ public final class LogWorld implements Clients.Ground {
         1,
         mount.directory(STATE),
         mount.devices(),
-        mount.sharedMemories(),
+        mount.sharedMemoryStore(),
         env,
         DATA,
         LOG,
@@ -273,17 +276,17 @@ public final class LogWorld implements Clients.Ground {
 
   /** Runs one process from its start to its end. */
   private void live(int requests) throws InterruptedException {
-    SimulatedProcess process = new SimulatedProcess("s" + ++tally.lives);
+    SimulatedProcess process = new SimulatedProcess("s" + ++eventCounts.lives);
     living = Optional.of(process);
     mount = disk.mount(process.name());
-    Env env = new SimulatedTime(scheduler, process, () -> 0);
-    mishaps.nextLife();
-    LogSettings settings = circumstances.settings(random);
+    Env env = new SimulatedEnv(scheduler, process, () -> 0);
+    faultInjector.onProcessStart();
+    LogSettings settings = config.settings(random);
     scheduler.fork(process, "main", () -> main(env, settings, requests));
     long until = scheduler.nanos() + LIFE_MAX.toNanos();
     while (!process.isDead()) {
       if (scheduler.nanos() > until)
-        throw new Violation("9", "a life without end\n" + scheduler.stacks());
+        throw new InvariantViolation("9", "a life without end\n" + scheduler.stacks());
       scheduler.sleep(random.nextLong(200_000_000L) + 1);
     }
     if (random.nextInt(8) == 0 && !lostPower) losePowerOfNobody();
@@ -291,8 +294,8 @@ public final class LogWorld implements Clients.Ground {
 
   /** The host loses power while no process is running. */
   private void losePowerOfNobody() {
-    say("the power goes");
-    tally.powerLosses++;
+    trace("the power goes");
+    eventCounts.powerLosses++;
     lostPower = true;
     disk.powerLoss(random);
   }
@@ -300,37 +303,42 @@ public final class LogWorld implements Clients.Ground {
   private void main(Env env, LogSettings settings, int requests) {
     try {
       LoggedVolume volume = open(context(env, settings));
-      history.sizeFound(volume.sizeBytes());
-      Clients clients = new Clients(this, volume, env, buffers);
-      Archive.Reading reading = archive.reading(volume, env);
+      history.onSizeObserved(volume.sizeBytes());
+      SimulatedNbdClients clients = new SimulatedNbdClients(this, volume, env, buffers);
+      LogFollower.ReaderTask reading = logFollower.newReader(volume, env);
       ByteBuffer all = clients.readAll();
       if (all != null) {
         compare(all);
-        Commands commands = new Commands(this, volume, env);
+        CommandWorkload commands = new CommandWorkload(this, volume, env);
         inspect(volume, commands, reading);
-        reading.begin();
-        Resizes.Life resizing = resizes.life(volume, env);
-        resizing.begin();
-        commands.begin(random.nextInt(uniform() ? 4 : 16));
-        clients.ask(requests);
-        if (ends.end() == Ends.End.STOP) stop(volume, clients, commands, reading, resizing);
+        reading.start();
+        ResizeWorkload.ResizerTask resizing = resizes.newTask(volume, env);
+        resizing.start();
+        commands.start(random.nextInt(isUniform() ? 4 : 16));
+        clients.sendRequests(requests);
+        if (exitPlanner.exitKind() == ExitPlanner.ExitKind.STOP)
+          stop(volume, clients, commands, reading, resizing);
       }
     } catch (IOException e) {
-      say("it cannot serve: " + e);
-      if (!mayFail()) throw new Violation("6", "the volume cannot be opened: " + e);
+      trace("it cannot serve: " + e);
+      if (!mayFail()) throw new InvariantViolation("6", "the volume cannot be opened: " + e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    end(ends.end() == Ends.End.POWER_LOSS ? Ends.End.POWER_LOSS : Ends.End.DEATH);
+    end(
+        exitPlanner.exitKind() == ExitPlanner.ExitKind.POWER_LOSS
+            ? ExitPlanner.ExitKind.POWER_LOSS
+            : ExitPlanner.ExitKind.DEATH);
     SeededScheduler.parkForever();
   }
 
   /** Checks the reports about the log, and sometimes its content, while there are no writes. */
-  private void inspect(LoggedVolume volume, Commands commands, Archive.Reading reading) {
-    cuts.poll(volume);
+  private void inspect(
+      LoggedVolume volume, CommandWorkload commands, LogFollower.ReaderTask reading) {
+    cuts.check(volume);
     cuts.requireSizeCuts(volume);
-    if (mishaps.isOver() || random.nextInt(4) == 0) {
-      if (volume.history().isProtected()) commands.askForCut(random.nextBoolean());
+    if (faultInjector.isSuppressed() || random.nextInt(4) == 0) {
+      if (volume.history().isProtected()) commands.requestCut(random.nextBoolean());
       reading.catchUp();
     }
   }
@@ -339,34 +347,34 @@ public final class LogWorld implements Clients.Ground {
     try {
       LoggedVolume volume = LoggedVolume.open(context, false);
       if (tailTaken && !lostPower)
-        throw new Violation("1", "it is served although its tail is lost");
+        throw new InvariantViolation("1", "it is served although its tail is lost");
       return volume;
     } catch (TailMissingException | TailDamagedException e) {
-      if (!tailTaken) throw new Violation("1", "the tail is gone: " + e);
-      say("the loss is accepted");
+      if (!tailTaken) throw new InvariantViolation("1", "the tail is gone: " + e);
+      trace("the loss is accepted");
       lostPower = true;
       return LoggedVolume.open(context, true);
     }
   }
 
   private void compare(ByteBuffer all) {
-    tally.compared++;
-    say(lostPower ? "compared after a loss of power" : "compared");
-    if (lostPower) history.foundAfterPowerLoss(all);
-    else history.foundAfterDeath(all);
+    eventCounts.compared++;
+    trace(lostPower ? "compared after a loss of power" : "compared");
+    if (lostPower) history.checkAfterPowerLoss(all);
+    else history.checkAfterCrash(all);
     lostPower = false;
     tailTaken = false;
   }
 
   private void stop(
       LoggedVolume volume,
-      Clients clients,
-      Commands commands,
-      Archive.Reading reading,
-      Resizes.Life resizing)
+      SimulatedNbdClients clients,
+      CommandWorkload commands,
+      LogFollower.ReaderTask reading,
+      ResizeWorkload.ResizerTask resizing)
       throws InterruptedException {
     if (random.nextBoolean()) clients.awaitAll();
-    reading.end();
+    reading.stop();
     commands.stopping();
     resizing.stopping();
     clients.stopping();
@@ -374,10 +382,10 @@ public final class LogWorld implements Clients.Ground {
       volume.stop();
       clients.awaitAll();
       // All acknowledged writes are durable.
-      history.flushed(history.flushing());
+      history.onFlushed(history.acknowledgedMoment());
     } catch (IOException e) {
-      say("it is not stopped cleanly: " + e.getMessage());
-      if (!mayFail()) throw new Violation("9", "it cannot be stopped: " + e);
+      trace("it is not stopped cleanly: " + e.getMessage());
+      if (!mayFail()) throw new InvariantViolation("9", "it cannot be stopped: " + e);
     }
   }
 
@@ -388,9 +396,9 @@ public final class LogWorld implements Clients.Ground {
         new MetadataFile<>(somebody.directory(STATE), LoggedVolume.STATE_FILE, JsonNode.class)
             .load();
     if (state.isEmpty() || state.get().get("closed").asBoolean()) return;
-    say("the tail is deleted");
-    somebody.sharedMemories().delete(state.get().get("tail").asText());
+    trace("the tail is deleted");
+    somebody.sharedMemoryStore().delete(state.get().get("tail").asText());
     tailTaken = true;
-    tally.tailsTaken++;
+    eventCounts.tailsTaken++;
   }
 }

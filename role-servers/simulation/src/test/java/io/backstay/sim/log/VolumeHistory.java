@@ -1,6 +1,6 @@
 package io.backstay.sim.log;
 
-import io.backstay.sim.Violation;
+import io.backstay.sim.InvariantViolation;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,18 +28,18 @@ public final class VolumeHistory {
   private static final long GOLDEN = 0x9e3779b97f4a7c15L;
 
   /** A range of moments, including both ends. */
-  public record Extent(long first, long last) {}
+  public record MomentRange(long first, long last) {}
 
   /** A read request. It must return all writes that were acknowledged before it. */
-  record Reading(int from, int to, int[] seen) {}
+  record PendingRead(int from, int to, int[] seen) {}
 
   private final long[] base;
   private final LongSupplier clock;
   private final Set<Integer> sizesAsked = new HashSet<>();
-  private final Lives lives = new Lives();
-  private final List<List<Change>> since = new ArrayList<>();
+  private final IncarnationHistory incarnationHistory = new IncarnationHistory();
+  private final List<List<SectorChange>> since = new ArrayList<>();
   private final BitSet touched = new BitSet();
-  private final List<Change> all = new ArrayList<>();
+  private final List<SectorChange> all = new ArrayList<>();
   private int sectors;
   private long numbers;
   private long begin;
@@ -72,15 +72,15 @@ public final class VolumeHistory {
   // ---- its size (rule L9)
 
   /** Called when the volume may have this size from now on. */
-  void sizeAsked(long bytes) {
+  void onResizeRequested(long bytes) {
     sizesAsked.add((int) (bytes / SECTOR_BYTES));
   }
 
   /** Called when a client sees this size, which must then persist. */
-  void sizeFound(long bytes) {
+  void onSizeObserved(long bytes) {
     int found = (int) (bytes / SECTOR_BYTES);
     if (found < sectors || found > sectors && !sizesAsked.contains(found))
-      throw new Violation(
+      throw new InvariantViolation(
           "L9",
           "%d sectors, there were %d, asked for were %s".formatted(found, sectors, sizesAsked));
     sectors = found;
@@ -88,24 +88,24 @@ public final class VolumeHistory {
 
   // ---- requests and answers
 
-  Change write(int from, int to) {
-    return add(new Change(++numbers, from, to, false, now, clock.getAsLong()));
+  SectorChange write(int from, int to) {
+    return add(new SectorChange(++numbers, from, to, false, now, clock.getAsLong()));
   }
 
-  Change discard(int from, int to) {
-    return add(new Change(++numbers, from, to, true, now, clock.getAsLong()));
+  SectorChange discard(int from, int to) {
+    return add(new SectorChange(++numbers, from, to, true, now, clock.getAsLong()));
   }
 
-  Change add(Change change) {
+  SectorChange add(SectorChange change) {
     for (int s = change.from; s < change.to; s++) since.get(s).add(change);
     touched.set(change.from, change.to);
     all.add(change);
-    now = change.end();
+    now = change.endMoment();
     return change;
   }
 
   /** Fills the buffer with the data of a write. */
-  static void fill(Change change, ByteBuffer into) {
+  static void fill(SectorChange change, ByteBuffer into) {
     for (int s = change.from; s < change.to; s++) fill(change.number, s, into);
   }
 
@@ -120,67 +120,68 @@ public final class VolumeHistory {
     return (mixed ^ mixed >>> 29) * GOLDEN;
   }
 
-  void acknowledged(Change change, boolean durably) {
+  void acknowledged(SectorChange change, boolean durably) {
     change.acknowledged = true;
     change.acknowledgedNanos = clock.getAsLong();
-    acknowledged = Math.max(acknowledged, change.end());
-    if (durably) durable = Math.max(durable, change.end());
+    acknowledged = Math.max(acknowledged, change.endMoment());
+    if (durably) durable = Math.max(durable, change.endMoment());
   }
 
   /** The moment after all requests so far. */
-  public long asked() {
+  public long latestMoment() {
     return now;
   }
 
-  /** The argument for {@link #flushed} when the flush that starts now is acknowledged. */
-  public long flushing() {
+  /** The argument for {@link #onFlushed} when the flush that starts now is acknowledged. */
+  public long acknowledgedMoment() {
     return acknowledged;
   }
 
-  public void flushed(long flushing) {
+  public void onFlushed(long flushing) {
     durable = Math.max(durable, flushing);
   }
 
   // ---- reads while the volume is served
 
-  Reading reading(int from, int to) {
+  PendingRead beginRead(int from, int to) {
     int[] seen = new int[to - from];
     for (int s = from; s < to; s++) seen[s - from] = newestAcknowledged(s);
-    return new Reading(from, to, seen);
+    return new PendingRead(from, to, seen);
   }
 
   /** Index of a sector's newest acknowledged change; -1 if there is none. */
   private int newestAcknowledged(int sector) {
-    List<Change> changes = since.get(sector);
+    List<SectorChange> changes = since.get(sector);
     int i = changes.size() - 1;
     while (i >= 0 && !changes.get(i).acknowledged) i--;
     return i;
   }
 
-  void read(Reading reading, ByteBuffer bytes) {
+  void checkRead(PendingRead reading, ByteBuffer bytes) {
     for (int s = reading.from; s < reading.to; s++) {
-      long found = numberIn(bytes, s - reading.from, s);
+      long found = writeNumberIn(bytes, s - reading.from, s);
       if (!mayBeSeen(s, reading.seen[s - reading.from], found))
-        throw new Violation(
+        throw new InvariantViolation(
             "1",
             "a read of sector %d has %s, asked for were %s, acknowledged up to number %d of these"
-                .formatted(s, notified(found), since.get(s), reading.seen[s - reading.from] + 1));
+                .formatted(s, describe(found), since.get(s), reading.seen[s - reading.from] + 1));
     }
   }
 
   private boolean mayBeSeen(int sector, int acknowledgedIndex, long found) {
-    List<Change> changes = since.get(sector);
+    List<SectorChange> changes = since.get(sector);
     for (int i = Math.max(0, acknowledgedIndex); i < changes.size(); i++) {
-      if (changes.get(i).found() == found) return true;
+      if (changes.get(i).expectedNumber() == found) return true;
     }
     return acknowledgedIndex < 0 && base[sector] == found;
   }
 
   /** Called when the export reports these sectors as zero. */
-  void zero(int from, int to) {
+  void checkZero(int from, int to) {
     for (int s = from; s < to; s++) {
       if (!mayBeSeen(s, newestAcknowledged(s), 0))
-        throw new Violation("1", "sector %d is called zero, it has %s".formatted(s, since.get(s)));
+        throw new InvariantViolation(
+            "1", "sector %d is called zero, it has %s".formatted(s, since.get(s)));
     }
   }
 
@@ -190,18 +191,18 @@ public final class VolumeHistory {
    * @param after moment of the previous record
    * @return moment of this record
    */
-  long logged(long after, int from, ByteBuffer bytes) {
+  long checkLogRecord(long after, int from, ByteBuffer bytes) {
     long moment = after;
     for (int i = 0; i < bytes.remaining() / SECTOR_BYTES; i++) {
-      long found = numberIn(bytes, i, from + i);
+      long found = writeNumberIn(bytes, i, from + i);
       if (found == 0) continue;
-      Change change = all.get((int) found - 1);
-      if (change.at(from + i) <= moment || change.lost)
-        throw new Violation(
+      SectorChange change = all.get((int) found - 1);
+      if (change.momentAt(from + i) <= moment || change.lost)
+        throw new InvariantViolation(
             "2",
             "the log has %s, sector %d, after moment %d; lost: %s"
                 .formatted(change, from + i, moment, change.lost));
-      moment = change.at(from + i);
+      moment = change.momentAt(from + i);
     }
     return moment;
   }
@@ -210,7 +211,7 @@ public final class VolumeHistory {
 
   /** The moments at which the log may continue after this one. */
   Set<Long> continuations(long moment) {
-    return lives.continuations(moment);
+    return incarnationHistory.continuations(moment);
   }
 
   /**
@@ -218,20 +219,21 @@ public final class VolumeHistory {
    *
    * @param bytes empty for a discard
    */
-  OptionalLong after(long moment, int from, int to, Optional<ByteBuffer> bytes) {
-    Optional<Change> next = changeAt(moment);
+  OptionalLong momentAfter(long moment, int from, int to, Optional<ByteBuffer> bytes) {
+    Optional<SectorChange> next = changeAt(moment);
     if (next.isEmpty()) return OptionalLong.empty();
-    Change change = next.get();
+    SectorChange change = next.get();
     boolean here = from == change.from + moment - change.before && to <= change.to;
     if (!here || bytes.isEmpty() && !change.zero) return OptionalLong.empty();
     for (int s = from; bytes.isPresent() && s < to; s++) {
-      if (numberIn(bytes.get(), s - from, s) != change.found()) return OptionalLong.empty();
+      if (writeNumberIn(bytes.get(), s - from, s) != change.expectedNumber())
+        return OptionalLong.empty();
     }
     return OptionalLong.of(moment + to - from);
   }
 
   /** The change that follows this moment. */
-  private Optional<Change> changeAt(long moment) {
+  private Optional<SectorChange> changeAt(long moment) {
     int index = indexAt(moment);
     return index < all.size() ? Optional.of(all.get(index)) : Optional.empty();
   }
@@ -241,7 +243,7 @@ public final class VolumeHistory {
     int high = all.size();
     while (low < high) {
       int middle = (low + high) >>> 1;
-      if (all.get(middle).end() <= moment) low = middle + 1;
+      if (all.get(middle).endMoment() <= moment) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -249,15 +251,15 @@ public final class VolumeHistory {
 
   /** The volume's data at a moment. */
   long[] imageAt(long moment) {
-    Optional<Lives.Life> past = lives.at(moment);
-    long from = past.map(Lives.Life::begin).orElse(begin);
-    long[] image = past.map(Lives.Life::base).orElse(base).clone();
-    Optional<Change> first = changeAt(from);
+    Optional<IncarnationHistory.Incarnation> past = incarnationHistory.incarnationAt(moment);
+    long from = past.map(IncarnationHistory.Incarnation::begin).orElse(begin);
+    long[] image = past.map(IncarnationHistory.Incarnation::base).orElse(base).clone();
+    Optional<SectorChange> first = changeAt(from);
     if (first.isEmpty()) return image;
     for (int i = all.indexOf(first.get()); i < all.size() && all.get(i).before < moment; i++) {
-      Change change = all.get(i);
+      SectorChange change = all.get(i);
       long end = Math.min(change.to, change.from + moment - change.before);
-      Arrays.fill(image, change.from, (int) end, change.found());
+      Arrays.fill(image, change.from, (int) end, change.expectedNumber());
     }
     return image;
   }
@@ -266,14 +268,16 @@ public final class VolumeHistory {
    * The moments in this range at which the volume had this image. Changes that were lost in a crash
    * do not count.
    */
-  public List<Extent> momentsOf(long[] image, long first, long last) {
-    Search search = new Search(image, first, last);
-    for (Lives.Life life : lives.between(first, last))
-      search.through(life, all.listIterator(indexAt(life.begin())));
+  public List<MomentRange> momentsOf(long[] image, long first, long last) {
+    ImageMatcher imageMatcher = new ImageMatcher(image, first, last);
+    for (IncarnationHistory.Incarnation incarnation :
+        incarnationHistory.incarnationsBetween(first, last))
+      imageMatcher.scan(incarnation, all.listIterator(indexAt(incarnation.begin())));
     if (begin <= last)
-      search.through(
-          new Lives.Life(begin, base, begin, now, now), all.listIterator(indexAt(begin)));
-    return search.found();
+      imageMatcher.scan(
+          new IncarnationHistory.Incarnation(begin, base, begin, now, now),
+          all.listIterator(indexAt(begin)));
+    return imageMatcher.matches();
   }
 
   /** The differences between this image and the volume at a moment, in readable form. */
@@ -282,64 +286,64 @@ public final class VolumeHistory {
     List<String> some = new ArrayList<>();
     for (int s = 0; s < was.length && some.size() < 6; s++)
       if (was[s] != image[s])
-        some.add("%d: %s, was %s".formatted(s, notified(image[s]), notified(was[s])));
+        some.add("%d: %s, was %s".formatted(s, describe(image[s]), describe(was[s])));
     return "differences to moment %d in sectors %s".formatted(moment, some);
   }
 
-  List<Change> changes() {
+  List<SectorChange> changes() {
     return all;
   }
 
   /**
    * Whether the changes before this moment may be older than this time, and those after it newer.
    */
-  public boolean fits(long moment, long nanos) {
-    Optional<Change> next = changeAt(moment);
+  public boolean matchesTime(long moment, long nanos) {
+    Optional<SectorChange> next = changeAt(moment);
     if (next.isPresent() && next.get().acknowledgedNanos < nanos) return false;
-    Optional<Change> last = moment == 0 ? Optional.empty() : changeAt(moment - 1);
+    Optional<SectorChange> last = moment == 0 ? Optional.empty() : changeAt(moment - 1);
     return last.isEmpty() || last.get().askedNanos <= nanos;
   }
 
   // ---- data after a crash
 
   /** After a process crash, all acknowledged writes must be present. */
-  public void foundAfterDeath(ByteBuffer volume) {
+  public void checkAfterCrash(ByteBuffer volume) {
     collapse(volume, Math.max(acknowledged, durable), "acknowledged");
   }
 
   /** After a power loss, all flushed writes must be present. */
-  public void foundAfterPowerLoss(ByteBuffer volume) {
+  public void checkAfterPowerLoss(ByteBuffer volume) {
     collapse(volume, durable, "flushed");
   }
 
   private void collapse(ByteBuffer volume, long floor, String promise) {
     long[] found = new long[base.length];
-    List<Extent> possible = List.of(new Extent(Math.max(floor, begin), now));
+    List<MomentRange> possible = List.of(new MomentRange(Math.max(floor, begin), now));
     for (int s = 0; s < sectors; s++) {
-      found[s] = numberIn(volume, s, s);
+      found[s] = writeNumberIn(volume, s, s);
       if (!touched.get(s)) {
         if (found[s] != base[s])
-          throw new Violation(
+          throw new InvariantViolation(
               "2",
-              "sector %d has %s, it had %s".formatted(s, notified(found[s]), notified(base[s])));
+              "sector %d has %s, it had %s".formatted(s, describe(found[s]), describe(base[s])));
         continue;
       }
-      List<Extent> here = extents(s, found[s]);
-      if (intersection(here, List.of(new Extent(Math.max(floor, begin), now))).isEmpty())
-        throw new Violation(
+      List<MomentRange> here = extents(s, found[s]);
+      if (intersection(here, List.of(new MomentRange(Math.max(floor, begin), now))).isEmpty())
+        throw new InvariantViolation(
             here.isEmpty() ? "2" : "1",
             "sector %d has %s after %s; asked for were %s; %s are those that end by moment %d"
-                .formatted(s, notified(found[s]), notified(base[s]), moments(s), promise, floor));
+                .formatted(s, describe(found[s]), describe(base[s]), moments(s), promise, floor));
       possible = intersection(possible, here);
       if (possible.isEmpty())
-        throw new Violation(
+        throw new InvariantViolation(
             "2",
             "the volume fits no single moment: sector %d has %s, requested were %s"
-                .formatted(s, notified(found[s]), moments(s)));
+                .formatted(s, describe(found[s]), moments(s)));
     }
     long latest = possible.getLast().last;
-    for (Change change : all) change.crash(possible.getFirst().first, latest);
-    lives.ended(begin, base.clone(), Math.max(floor, begin), latest, now);
+    for (SectorChange change : all) change.onCrash(possible.getFirst().first, latest);
+    incarnationHistory.recordExit(begin, base.clone(), Math.max(floor, begin), latest, now);
     System.arraycopy(found, 0, base, 0, found.length);
     touched.stream().forEach(s -> since.get(s).clear());
     touched.clear();
@@ -348,26 +352,27 @@ public final class VolumeHistory {
     durable = now;
   }
 
-  private List<Extent> extents(int sector, long found) {
-    List<Change> changes = since.get(sector);
-    List<Extent> some = new ArrayList<>(1);
-    if (base[sector] == found) some.add(new Extent(begin, changes.getFirst().at(sector) - 1));
+  private List<MomentRange> extents(int sector, long found) {
+    List<SectorChange> changes = since.get(sector);
+    List<MomentRange> some = new ArrayList<>(1);
+    if (base[sector] == found)
+      some.add(new MomentRange(begin, changes.getFirst().momentAt(sector) - 1));
     for (int i = 0; i < changes.size(); i++) {
-      Change change = changes.get(i);
-      if (change.found() != found) continue;
-      long last = i + 1 < changes.size() ? changes.get(i + 1).at(sector) - 1 : now;
-      some.add(new Extent(change.at(sector), last));
+      SectorChange change = changes.get(i);
+      if (change.expectedNumber() != found) continue;
+      long last = i + 1 < changes.size() ? changes.get(i + 1).momentAt(sector) - 1 : now;
+      some.add(new MomentRange(change.momentAt(sector), last));
     }
     return some;
   }
 
-  private static List<Extent> intersection(List<Extent> some, List<Extent> others) {
-    List<Extent> both = new ArrayList<>();
-    for (Extent one : some) {
-      for (Extent other : others) {
-        long first = Math.max(one.first, other.first);
-        long last = Math.min(one.last, other.last);
-        if (first <= last) both.add(new Extent(first, last));
+  private static List<MomentRange> intersection(List<MomentRange> some, List<MomentRange> others) {
+    List<MomentRange> both = new ArrayList<>();
+    for (MomentRange extent : some) {
+      for (MomentRange other : others) {
+        long first = Math.max(extent.first, other.first);
+        long last = Math.min(extent.last, other.last);
+        if (first <= last) both.add(new MomentRange(first, last));
       }
     }
     return both;
@@ -375,17 +380,17 @@ public final class VolumeHistory {
 
   private String moments(int sector) {
     return since.get(sector).stream()
-        .map(change -> change + " at moment " + change.at(sector))
+        .map(change -> change + " at moment " + change.momentAt(sector))
         .toList()
         .toString();
   }
 
-  private static String notified(long found) {
+  private static String describe(long found) {
     return found == 0 ? "zeroes" : "write " + found;
   }
 
   /** Number of the write whose data is there; 0 for zeroes. */
-  public static long numberIn(ByteBuffer bytes, int index, int sector) {
+  public static long writeNumberIn(ByteBuffer bytes, int index, int sector) {
     int at = index * SECTOR_BYTES;
     long number = bytes.getLong(at);
     for (int i = 1; i < SECTOR_BYTES / Long.BYTES; i++) {
@@ -393,7 +398,7 @@ public final class VolumeHistory {
       if (bytes.getLong(at + i * Long.BYTES) != expected) {
         byte[] sectorBytes = new byte[SECTOR_BYTES];
         bytes.get(at, sectorBytes);
-        throw new Violation(
+        throw new InvariantViolation(
             "2",
             "sector %d has data that were not written there; they begin like write %d: %s"
                 .formatted(sector, number, Arrays.toString(Arrays.copyOf(sectorBytes, 24))));

@@ -192,7 +192,7 @@ final class CutStore {
 
   /** Sets the total wall-clock adjustment to record with later cuts (rule M4). */
   void setClockAdjustment(Duration far) {
-    locked(() -> clockAdjustment = Optional.of(far).filter(it -> !it.isZero()));
+    locked(() -> clockAdjustment = Optional.of(far).filter(duration -> !duration.isZero()));
   }
 
   /** Whether the clock adjustment has changed since the newest cut. */
@@ -235,21 +235,21 @@ final class CutStore {
         throw new IllegalStateException("session %d cannot have cuts".formatted(session.number()));
       List<Cut> made = new ArrayList<>();
       Cut last = newest.orElseThrow();
-      for (CutSpec one : wanted) {
-        if (one.lsid < last.lsid())
+      for (CutSpec cut : wanted) {
+        if (cut.lsid < last.lsid())
           throw new IllegalArgumentException(
-              "a cut at lsid %d cannot follow the one at %d".formatted(one.lsid, last.lsid()));
+              "a cut at lsid %d cannot follow the one at %d".formatted(cut.lsid, last.lsid()));
         last =
             new Cut(
                 session.number(),
-                one.lsid,
+                cut.lsid,
                 last.gid() + 1,
-                toWallTime(one.time.isBefore(last.toSteadyTime()) ? last.toSteadyTime() : one.time),
-                one.firstWrite.map(this::toWallTime),
-                one.explicit,
-                one.label,
-                one.operation,
-                Optional.of(one.volumeBytes),
+                toWallTime(cut.time.isBefore(last.toSteadyTime()) ? last.toSteadyTime() : cut.time),
+                cut.firstWrite.map(this::toWallTime),
+                cut.explicit,
+                cut.label,
+                cut.operation,
+                Optional.of(cut.volumeBytes),
                 clockAdjustment,
                 Optional.of(random.nextInt()));
         made.add(last);

@@ -20,7 +20,7 @@ final class LogRetention {
   private static final Logger LOG = LoggerFactory.getLogger(LogRetention.class);
 
   /** The log counts as full when less than 1/n is free, so it is discarded before clients block. */
-  private static final int RESERVE_PARTS = 32;
+  private static final int RESERVE_DIVISOR = 32;
 
   private final String volume;
   private final CutStore cuts;
@@ -58,7 +58,7 @@ final class LogRetention {
     if (!cuts.isRetainingLog()) return written;
     long wanted = pruneCuts(stored, Math.max(stored, Math.min(released, written)));
     long free = now.capacityBlocks() - (now.latest() - wanted);
-    boolean full = free < Math.max(needed, now.capacityBlocks() / RESERVE_PARTS);
+    boolean full = free < Math.max(needed, now.capacityBlocks() / RESERVE_DIVISOR);
     if (!full || wanted == written || onFull == LogFullPolicy.BLOCK) return wanted;
     return discardLog(wanted, written);
   }

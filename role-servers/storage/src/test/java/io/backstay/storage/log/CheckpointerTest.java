@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** When the data device is flushed, and how fast it is written. */
-class CheckpointerTest extends CutsGround {
+class CheckpointerTest extends CutsFixture {
   private static final int PART = 64 << 10;
   private static final long RING_BYTES = 8 << 20;
 
@@ -17,7 +17,7 @@ class CheckpointerTest extends CutsGround {
   @Test
   void releasingTheLogNeedsNoFlushOfTheDataDevice() throws Exception {
     checkpointInterval = Duration.ofHours(1);
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     write(PART);
     Cut sent = volume.cut();
@@ -47,7 +47,7 @@ class CheckpointerTest extends CutsGround {
     checkpointInterval = Duration.ofHours(1);
     AtomicInteger begun = new AtomicInteger();
     CompletableFuture<Void> mayFlush = new CompletableFuture<>();
-    make(RING_BYTES);
+    create(RING_BYTES);
     disk.beforeEachOperation(operation -> {
       if (!operation.contains("/dev/data")) return;
       if (operation.startsWith("begin-writing")) begun.incrementAndGet();

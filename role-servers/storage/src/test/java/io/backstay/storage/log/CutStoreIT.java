@@ -23,15 +23,15 @@ import org.junit.jupiter.api.Timeout;
 
 /** Sessions and cuts of a logged volume on a disk in memory. */
 @Timeout(60)
-class CutStoreIT extends CutsGround {
+class CutStoreIT extends CutsFixture {
   private static final int WRITES_PER_CUT = 100;
 
   /** Rule M2. */
   @Test
   void theLocalSessionHasNoCutsAndKeepsNothing() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     writeMiB(5);
-    assertThat(refusal(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     assertThat(client.flush()).isZero();
     while (volume.position().oldest() < volume.position().latest()) Thread.onSpinWait();
@@ -42,7 +42,7 @@ class CutStoreIT extends CutsGround {
   /** Rule M1. */
   @Test
   void aSnapshotHasAllEarlierAcknowledgedWritesAndNoLaterOnes() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     write(4096);
     LogSession session = volume.openSession(1, UUID, 5);
     byte[] image = model.clone();
@@ -57,7 +57,7 @@ class CutStoreIT extends CutsGround {
       assertThat(volume.position().durable()).isGreaterThanOrEqualTo(cut.lsid());
       assertThat(cut.gid()).isEqualTo(before.gid() + 1);
       assertThat(cut.firstWrite().orElseThrow()).isBetween(before.time(), cut.time());
-      WlogReplay.apply(volume.newLogReader(), before.lsid(), cut.lsid(), image);
+      WlogReplayer.apply(volume.newLogReader(), before.lsid(), cut.lsid(), image);
       assertThat(Arrays.mismatch(image, then)).as("image at %s", cut).isEqualTo(-1);
       before = cut;
     }
@@ -70,7 +70,7 @@ class CutStoreIT extends CutsGround {
   /** Rule M1. */
   @Test
   void aCutLiesBetweenTwoPacksEvenWhileClientsWrite() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     Semaphore space =
         new Semaphore(0); // with more writes than this, the log would be full (rule L6)
@@ -95,7 +95,7 @@ class CutStoreIT extends CutsGround {
   /** Rule M1. */
   @Test
   void twoRequestsGetTwoGids() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     Cut one = volume.snapshot(Optional.empty(), Optional.empty());
     Cut two = volume.snapshot(Optional.of("again"), Optional.empty());
@@ -107,7 +107,7 @@ class CutStoreIT extends CutsGround {
   @Test
   @Tag("campaign")
   void aCutIsMadeAtAPackBoundaryAfterEach32MiBOfLog() throws Exception {
-    make(200 << 20);
+    create(200 << 20);
     volume.openSession(1, UUID, 0);
     writeMiB(150);
     assertThat(client.flush()).isZero();
@@ -138,7 +138,7 @@ class CutStoreIT extends CutsGround {
    */
   @Test
   void cutsMissedByADeadProcessAreMadeBeforeTheFirstWrite() throws Exception {
-    make(200 << 20);
+    create(200 << 20);
     for (int number = 1; number < 3; number++) {
       volume.openSession(number, new SessionUuid(number, 0), 100L * number);
       for (String file : List.of("cuts", "cuts.tmp"))
@@ -146,8 +146,8 @@ class CutStoreIT extends CutsGround {
       writeMiB(100);
       assertThat(client.flush()).isZero();
       assertThat(cuts()).hasSize(1);
-      disk.healFaults();
-      if (number == 1) disk.processDeath();
+      disk.clearFaults();
+      if (number == 1) disk.killProcess();
       else disk.powerLoss(random);
       open();
       assertThat(cuts()).hasSize(5);
@@ -163,7 +163,7 @@ class CutStoreIT extends CutsGround {
   @Test
   void aTimerMakesCutsWhileThereAreWrites() throws Exception {
     cutInterval = Duration.ofSeconds(1);
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     write(512);
     while (cuts().size() < 2) Thread.onSpinWait();
@@ -180,7 +180,7 @@ class CutStoreIT extends CutsGround {
   /** Rule L4: the lsid {@code oldest} never exceeds the stored lsid {@code written}. */
   @Test
   void logIsKeptUntilItIsReleasedAndOnTheDataDevice() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     long begin = volume.position().latest();
     writeMiB(6);
@@ -208,7 +208,7 @@ class CutStoreIT extends CutsGround {
    */
   @Test
   void cutsStartAtTheBeginningOfTheLogAfterARestart() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     for (int i = 0; i < 3; i++) {
       write(4096);
@@ -220,7 +220,7 @@ class CutStoreIT extends CutsGround {
     volume.releaseLog(sent.lsid());
     while (volume.position().oldest() < sent.lsid()) Thread.onSpinWait();
     checkpointInterval = Duration.ofHours(1);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertThat(volume.cutFeed().oldest()).contains(sent);
   }
@@ -231,13 +231,13 @@ class CutStoreIT extends CutsGround {
   void aLogThatHasWrappedAThousandTimesKeepsItsDataAndFewCuts() throws Exception {
     onFull = LogFullPolicy.BLOCK;
     tailBytes = 128 << 10;
-    make(512 << 10);
+    create(512 << 10);
     volume.openSession(1, UUID, 0);
     while (volume.position().latest() < 1000 * volume.position().capacityBlocks()) {
       write(60 << 10);
       volume.releaseLog(volume.cut().lsid());
     }
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
     assertThat(volume.history().isProtected()).isTrue();
@@ -248,7 +248,7 @@ class CutStoreIT extends CutsGround {
   /** Rule L6. */
   @Test
   void aFullLogIsDiscardedAndNoWriterWaits() throws Exception {
-    make(16 << 20);
+    create(16 << 20);
     volume.openSession(1, UUID, 3);
     Cut begin = cuts().getFirst();
     writeMiB(2);
@@ -262,9 +262,9 @@ class CutStoreIT extends CutsGround {
     assertThatThrownBy(
             () -> volume.newLogReader().forEachPack(begin.lsid(), lost.lsid(), (_, _) -> {}))
         .isInstanceOf(LogDiscardedException.class);
-    assertThat(refusal(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertThat(volume.history().discarded()).isEqualTo(history.discarded());
     assertThat(volume.history().isNeverRestorable(lost)).isTrue();
@@ -278,7 +278,7 @@ class CutStoreIT extends CutsGround {
    */
   @Test
   void aLossOfPowerAroundAnOverflowNeverLeavesOverwrittenLogWithoutAMark() throws Exception {
-    make(16 << 20);
+    create(16 << 20);
     for (int life = 1; life < 12; life++) {
       volume.openSession(life, new SessionUuid(life, life), 10L * life);
       Cut begin = cuts().getFirst();
@@ -290,7 +290,7 @@ class CutStoreIT extends CutsGround {
       open();
       assertContent();
       if (volume.history().isProtected()) {
-        WlogReplay.apply(volume.newLogReader(), begin.lsid(), volume.position().durable(), image);
+        WlogReplayer.apply(volume.newLogReader(), begin.lsid(), volume.position().durable(), image);
         assertThat(Arrays.mismatch(image, then)).as("life %d", life).isEqualTo(-1);
       }
     }
@@ -307,7 +307,7 @@ class CutStoreIT extends CutsGround {
   @Test
   void writersInBlockingModeWaitUntilTheLogIsReleased() throws Exception {
     onFull = LogFullPolicy.BLOCK;
-    make(16 << 20);
+    create(16 << 20);
     volume.openSession(1, UUID, 0);
     CompletableFuture<Boolean> ended =
         CompletableFuture.supplyAsync(() -> {
@@ -328,7 +328,7 @@ class CutStoreIT extends CutsGround {
   @Test
   void logSettingsCanChangeWhileWritersWait() throws Exception {
     onFull = LogFullPolicy.BLOCK;
-    make(16 << 20);
+    create(16 << 20);
     volume.openSession(1, UUID, 0);
     write(4096);
     assertThat(cuts()).hasSize(1);
@@ -352,7 +352,7 @@ class CutStoreIT extends CutsGround {
   /** Rule M2. */
   @Test
   void aResetStartsASessionWithANewUuidAndSaltAndLsidsContinue() throws Exception {
-    make(16 << 20);
+    create(16 << 20);
     volume.openSession(1, UUID, 0);
     LogRangeReader old = volume.newLogReader();
     writeMiB(20);
@@ -373,8 +373,10 @@ class CutStoreIT extends CutsGround {
     open();
     assertThat(volume.history().session()).isEqualTo(session);
     assertContent();
-    assertThat(refusal(() -> volume.openSession(2, UUID, 9))).isEqualTo(ErrorCode.VERSION_CONFLICT);
-    assertThat(refusal(() -> volume.openSession(3, UUID, 0))).isEqualTo(ErrorCode.VERSION_CONFLICT);
+    assertThat(errorCode(() -> volume.openSession(2, UUID, 9)))
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
+    assertThat(errorCode(() -> volume.openSession(3, UUID, 0)))
+        .isEqualTo(ErrorCode.VERSION_CONFLICT);
     assertThat(volume.openSession(3, UUID, 1).firstLsid())
         .isEqualTo(volume.openSession(3, UUID, 1).firstLsid());
   }
@@ -385,7 +387,7 @@ class CutStoreIT extends CutsGround {
    */
   @Test
   void aCrashWhileASessionStartsLeavesTheOldOrTheNewSession() throws Exception {
-    make(16 << 20);
+    create(16 << 20);
     for (int step = 1, number = 1; ; step++) {
       boolean power = random.nextBoolean();
       LogSession before = volume.history().session();
@@ -398,7 +400,7 @@ class CutStoreIT extends CutsGround {
       disk.beforeEachOperation(_ -> {
         if (!Thread.currentThread().equals(caller) || --left[0] > 0) return;
         if (power) disk.powerLoss(random);
-        else disk.processDeath();
+        else disk.killProcess();
       });
       boolean died = false;
       try {

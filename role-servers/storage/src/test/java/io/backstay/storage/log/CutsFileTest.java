@@ -159,7 +159,7 @@ class CutsFileTest {
     try (AppendFile file = directory().openForAppend(CutsFile.NAME)) {
       file.append(ByteBuffer.wrap(whole, whole.length - 20, 20));
     }
-    disk.processDeath();
+    disk.killProcess();
     Optional<Cut> newest = CutStore.open(directory(), new Random(1)).newest();
     disk.powerLoss(new Random(3));
     assertThat(CutStore.open(directory(), new Random(1)).newest()).isEqualTo(newest);

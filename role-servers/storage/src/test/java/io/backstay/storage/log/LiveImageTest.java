@@ -2,7 +2,7 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Env;
@@ -28,7 +28,7 @@ class LiveImageTest {
   private final CountDownLatch mayFlush = new CountDownLatch(1);
   private final AtomicBoolean flushed = new AtomicBoolean();
   private LoggedVolume volume;
-  private WaitingClient client;
+  private BlockingExportClient client;
 
   /** Two writes: the first one is durable, the second one is not durable yet. */
   @BeforeEach
@@ -36,10 +36,10 @@ class LiveImageTest {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 10 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
     LogContext context =
-        PartsOnDisk.of(disk, Env.system(), new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
+        FakeLogContexts.of(disk, Env.system(), new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
     LoggedVolume.format(context, BYTES);
     volume = LoggedVolume.open(context, false);
-    client = new WaitingClient(volume);
+    client = new BlockingExportClient(volume);
     assertThat(client.write(0, new byte[4096], true)).isZero();
     disk.beforeEachOperation(operation -> {
       if (!operation.startsWith("flush") || !operation.contains("/dev/log")) return;
@@ -64,7 +64,7 @@ class LiveImageTest {
     }
   }
 
-  private boolean readAndTellWhetherTheLogWasFlushed(long offset) {
+  private boolean readFlushesTheLog(long offset) {
     try (BlockDevice image = volume.liveImage()) {
       image.read(offset, BufferPool.allocateAligned(64 << 10));
       return flushed.get();
@@ -75,13 +75,13 @@ class LiveImageTest {
 
   @Test
   void aFullyDurableRangeIsDeliveredImmediately() {
-    assertThat(readAndTellWhetherTheLogWasFlushed(0)).isFalse();
+    assertThat(readFlushesTheLog(0)).isFalse();
   }
 
   @Test
   void aRangeWithANonDurableWriteWaitsUntilItIsDurable() {
     CompletableFuture<Boolean> read =
-        CompletableFuture.supplyAsync(() -> readAndTellWhetherTheLogWasFlushed(512 << 10));
+        CompletableFuture.supplyAsync(() -> readFlushesTheLog(512 << 10));
     await(flushBegun);
     mayFlush.countDown();
     assertThat(read.join()).isTrue();

@@ -3,12 +3,12 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.DeviceProvider.CacheMode;
+import io.backstay.twin.KillableEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MortalTime;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackBuilder;
@@ -38,7 +38,7 @@ class LogRangeReaderTest {
   private static final int SALT = 0xfeed;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private final MortalTime time = new MortalTime();
+  private final KillableEnv time = new KillableEnv();
   private final List<PackHeader> written = new ArrayList<>();
   private final List<PackHeader> extracted = new ArrayList<>();
   private LogDevice log;
@@ -46,19 +46,20 @@ class LogRangeReaderTest {
 
   @AfterEach
   void endItsThreads() {
-    disk.processDeath();
-    time.processDeath();
+    disk.killProcess();
+    time.killProcess();
   }
 
   @Test
   void theWlogsBetweenCutsGiveTheImageAtEachCut() throws Exception {
     disk.addBlockDevice("/dev/log", 64 << 20);
     disk.addBlockDevice("/dev/data", BYTES);
-    LogContext context = PartsOnDisk.of(disk, time, new LogSettings(1 << 20, Duration.ofHours(1)));
+    LogContext context =
+        FakeLogContexts.of(disk, time, new LogSettings(1 << 20, Duration.ofHours(1)));
     // More than half of the log stays free, so no checkpoint discards any of it.
     LoggedVolume.format(context, BYTES);
     LoggedVolume volume = LoggedVolume.open(context, false);
-    WaitingClient client = new WaitingClient(volume);
+    BlockingExportClient client = new BlockingExportClient(volume);
     LogRangeReader extract = volume.newLogReader();
     Random random = new Random(11);
     byte[] model = new byte[BYTES];
@@ -82,7 +83,7 @@ class LogRangeReaderTest {
     volume.stop();
   }
 
-  private static void change(WaitingClient client, byte[] model, Random random) {
+  private static void change(BlockingExportClient client, byte[] model, Random random) {
     int offset = random.nextInt(BYTES / 512 - 1) * 512;
     int length = Math.min(BYTES - offset, 512 * (1 + random.nextInt(200)));
     if (random.nextInt(5) == 0) {
@@ -113,9 +114,9 @@ class LogRangeReaderTest {
   @Test
   void packsAreDeliveredInOrderEvenAcrossTheEndOfTheRing() throws IOException {
     fill(2 * RING_BLOCKS + 500);
-    long begin = firstKept();
+    long begin = firstRetainedLsid();
     extract(position(begin)).forEachPack(begin, end(), (pack, _) -> extracted.add(pack));
-    assertThat(extracted).isEqualTo(kept(begin)).hasSizeGreaterThan(5);
+    assertThat(extracted).isEqualTo(packsFrom(begin)).hasSizeGreaterThan(5);
     assertThat(written).anyMatch(pack -> pack.paddingCount() > 0);
     assertThat(extracted)
         .as("a pack wraps")
@@ -155,7 +156,7 @@ class LogRangeReaderTest {
     ByteBuffer other = BufferPool.allocateAligned(4096);
     device.write(log.layout().physicalOffsetBytes(pack.lsid() + 1), other);
     assertThatThrownBy(
-            () -> extract(position(0)).forEachPack(0, end(), (some, _) -> extracted.add(some)))
+            () -> extract(position(0)).forEachPack(0, end(), (header, _) -> extracted.add(header)))
         .isInstanceOf(MalformedLogException.class)
         .hasMessageContaining("lsid %d: ".formatted(pack.lsid() + 1));
     assertThat(extracted).isEqualTo(written.subList(0, extracted.size()));
@@ -192,7 +193,7 @@ class LogRangeReaderTest {
   }
 
   /** The first pack that has not been overwritten. */
-  private long firstKept() {
+  private long firstRetainedLsid() {
     return written.stream()
         .mapToLong(PackHeader::lsid)
         .filter(lsid -> lsid >= end() - RING_BLOCKS)
@@ -200,7 +201,7 @@ class LogRangeReaderTest {
         .orElseThrow();
   }
 
-  private List<PackHeader> kept(long begin) {
+  private List<PackHeader> packsFrom(long begin) {
     return written.stream().filter(pack -> pack.lsid() >= begin).toList();
   }
 

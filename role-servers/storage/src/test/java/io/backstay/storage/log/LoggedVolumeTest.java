@@ -3,9 +3,9 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
+import io.backstay.twin.KillableEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MortalTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -20,16 +20,16 @@ class LoggedVolumeTest {
   private static final int TAIL_BYTES = 256 << 10;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private final MortalTime time = new MortalTime();
+  private final KillableEnv time = new KillableEnv();
   private final byte[] model = new byte[BYTES];
   private Random random = new Random(1);
   private LoggedVolume volume;
-  private WaitingClient client;
+  private BlockingExportClient client;
 
   @AfterEach
   void endItsThreads() {
-    disk.processDeath();
-    time.processDeath();
+    disk.killProcess();
+    time.killProcess();
   }
 
   @BeforeEach
@@ -41,12 +41,12 @@ class LoggedVolumeTest {
   }
 
   private LogContext context() {
-    return PartsOnDisk.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
+    return FakeLogContexts.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
   }
 
   private void open() throws IOException {
     volume = LoggedVolume.open(context(), false);
-    client = new WaitingClient(volume);
+    client = new BlockingExportClient(volume);
   }
 
   private void write(long offset, int length) {
@@ -84,7 +84,7 @@ class LoggedVolumeTest {
         Arrays.fill(model, offset, offset + length, (byte) 0);
       }
       case 1 -> {
-        assertThat(client.zeroes(offset, length, random.nextBoolean())).isZero();
+        assertThat(client.writeZeroes(offset, length, random.nextBoolean())).isZero();
         Arrays.fill(model, offset, offset + length, (byte) 0);
       }
       case 2 -> assertThat(client.flush()).isZero();
@@ -114,7 +114,7 @@ class LoggedVolumeTest {
   void everythingIsOnTheDataDeviceAfterACleanStop() throws Exception {
     for (int i = 0; i < 300; i++) change();
     volume.stop();
-    assertThat(disk.sharedMemories().open("vol0")).isEmpty();
+    assertThat(disk.sharedMemoryStore().open("vol0")).isEmpty();
     disk.powerLoss(random);
     open();
     assertContent();
@@ -126,7 +126,7 @@ class LoggedVolumeTest {
   void aProcessCrashLosesNoAcknowledgedWrite() throws IOException {
     for (int life = 0; life < 20; life++) {
       for (int i = random.nextInt(60); i >= 0; i--) change();
-      disk.processDeath();
+      disk.killProcess();
       open();
       assertContent();
     }
@@ -149,12 +149,12 @@ class LoggedVolumeTest {
   void aVolumeWithoutItsTailIsServedOnlyAfterTheLossIsAccepted() throws IOException {
     write(0, 4096);
     assertThat(client.flush()).isZero();
-    disk.processDeath();
+    disk.killProcess();
     String tail = LogOpener.stateFile(context()).load().orElseThrow().tail();
-    disk.sharedMemories().delete(tail);
+    disk.sharedMemoryStore().delete(tail);
     assertThatThrownBy(this::open).isInstanceOf(TailMissingException.class);
     volume = LoggedVolume.open(context(), true);
-    client = new WaitingClient(volume);
+    client = new BlockingExportClient(volume);
     assertContent();
   }
 
@@ -169,7 +169,7 @@ class LoggedVolumeTest {
     assertThat(client.flush()).as("EIO").isEqualTo(5);
     assertThat(client.write(0, new byte[512], false)).as("EIO").isEqualTo(5);
     assertThat(client.flush()).as("not retried into success").isEqualTo(5);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
     assertThat(client.flush()).isZero();
@@ -184,7 +184,7 @@ class LoggedVolumeTest {
     for (int i = 0; i < 50; i++) change();
     assertThat(client.flush()).isZero();
     failCheckpoint();
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
     volume.stop();
@@ -204,7 +204,7 @@ class LoggedVolumeTest {
       assertThat(client.flush()).isZero();
       failCheckpoint();
       assertThatThrownBy(volume::stop).isInstanceOf(IOException.class);
-      disk.processDeath();
+      disk.killProcess();
       disk.powerLoss(random);
       open();
       assertContent();
@@ -219,10 +219,10 @@ class LoggedVolumeTest {
   void aLogFlushThatFailsWhileAVolumeOpensIsRememberedAtTheNextStart() throws IOException {
     for (int life = 0; life < 20; life++) {
       write(0, 4096);
-      disk.processDeath();
+      disk.killProcess();
       disk.failNextFlush("/dev/log");
       assertThatThrownBy(this::open).isInstanceOf(IOException.class);
-      disk.processDeath();
+      disk.killProcess();
       open();
       assertThat(client.flush()).isZero();
       disk.powerLoss(random);

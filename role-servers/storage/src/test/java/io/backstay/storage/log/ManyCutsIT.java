@@ -7,8 +7,8 @@ import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.seam.Directory;
 import io.backstay.storage.log.CutStore.CutSpec;
-import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.RecordFixtures;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Instant;
@@ -128,7 +128,7 @@ class ManyCutsIT {
     assertThat(cuts.isMissing(own)).isFalse();
     assertThat(
             cuts.isMissing(
-                Brief.cut(
+                RecordFixtures.cut(
                     1,
                     own.lsid(),
                     own.gid(),
@@ -144,7 +144,7 @@ class ManyCutsIT {
   void damagedOldCutsAreAnErrorButPreventNeitherAnOverflowNorANewSession() throws IOException {
     record(1000);
     open(); // The next change writes a new file.
-    disk.rot(FILE, 20_000, 1);
+    disk.flipBit(FILE, 20_000, 1);
     assertThatThrownBy(this::assertAllInOrder).isInstanceOf(DamagedCutsException.class);
     cuts.overflow(0, Instant.EPOCH);
     cuts.beginSession(session(2, 5000), Instant.EPOCH);

@@ -3,7 +3,7 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * The disk is replaced by an older copy, for example from a snapshot, without a reboot of the host.
  * The tail in memory is therefore newer than the log and the data (rule P3).
  */
-class OlderCopyTest extends CutsGround {
+class OlderCopyTest extends CutsFixture {
   private static final long RING_BYTES = 16 << 20;
 
   private LogContext rollBack(MemoryDisk older) {
@@ -37,14 +37,14 @@ class OlderCopyTest extends CutsGround {
   @ValueSource(booleans = {true, false})
   void aNewerTailIsNotWrittenIntoAnOlderCopy(boolean checkpoints) throws Exception {
     checkpointInterval = checkpoints ? Duration.ofMillis(20) : Duration.ofHours(1);
-    make(RING_BYTES);
+    create(RING_BYTES);
     for (int i = 0; i < 20; i++) write(4096);
     assertThat(client.flush()).isZero();
     MemoryDisk older = disk.copy();
     byte[] then = model.clone();
     for (int i = 0; i < 40; i++) write(256 << 10);
     assertThat(client.flush()).isZero();
-    disk.processDeath();
+    disk.killProcess();
 
     LogContext context = rollBack(older);
     assertThatThrownBy(() -> LoggedVolume.open(context, false))
@@ -53,16 +53,16 @@ class OlderCopyTest extends CutsGround {
   }
 
   private void assertServes(LoggedVolume opened, byte[] content) throws IOException {
-    client = new WaitingClient(opened);
+    client = new BlockingExportClient(opened);
     System.arraycopy(content, 0, model, 0, content.length);
     assertContent();
   }
 
   @Test
   void aCrashedProcessResumesWithItsTail() throws Exception {
-    make(RING_BYTES);
+    create(RING_BYTES);
     for (int i = 0; i < 40; i++) write(256 << 10);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wlog.LogLayout;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A log whose device has lost data that was durable at a cut. The volume must be usable again. */
-class ShortLogIT extends CutsGround {
+class ShortLogIT extends CutsFixture {
   private static final long RING_BYTES = 64 << 20;
   private Cut snapshot;
 
@@ -27,18 +27,18 @@ class ShortLogIT extends CutsGround {
   @BeforeEach
   void loseALogThatWasFollowed() throws Exception {
     checkpointInterval = Duration.ofHours(1);
-    make(RING_BYTES);
+    create(RING_BYTES);
     LogSession session = volume.openSession(1, UUID, 5);
     for (int i = 0; i < 20; i++) write(4096);
     snapshot = volume.snapshot(Optional.of("kept"), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
-    disk.rot("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
+    disk.flipBit("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
   }
 
   private void accept() throws IOException {
     volume = LoggedVolume.open(context(), true);
-    client = new WaitingClient(volume);
+    client = new BlockingExportClient(volume);
   }
 
   @Test
@@ -56,10 +56,10 @@ class ShortLogIT extends CutsGround {
     assertThat(local.isLocal()).isTrue();
     assertThat(local.number()).isEqualTo(2);
     assertThat(local.firstLsid()).isEqualTo(snapshot.lsid());
-    assertThat(refusal(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     SessionUuid next = new SessionUuid(3, 3);
-    assertThat(refusal(() -> volume.openSession(3, next, snapshot.gid())))
+    assertThat(errorCode(() -> volume.openSession(3, next, snapshot.gid())))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
     volume.openSession(3, next, snapshot.gid() + 1);
     assertIsServedOn();
@@ -122,6 +122,6 @@ class ShortLogIT extends CutsGround {
     snapshot = volume.snapshot(Optional.empty(), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
-    disk.rot("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
+    disk.flipBit("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
   }
 }

@@ -7,8 +7,8 @@ import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.nbd.Export;
 import io.backstay.seam.ForwardingEnv;
-import io.backstay.twin.ManualTime;
-import io.backstay.twin.MortalTime;
+import io.backstay.twin.KillableEnv;
+import io.backstay.twin.ManualEnv;
 import io.backstay.wire.CommonSnapshotCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -28,13 +28,13 @@ import org.junit.jupiter.api.Timeout;
  * advance.
  */
 @Timeout(60)
-class SnapshotParticipantTest extends CutsGround {
+class SnapshotParticipantTest extends CutsFixture {
   private static final Duration TICK = Duration.ofMillis(1);
   private static final Optional<String> LABEL = Optional.of("both");
 
-  private final ManualTime clock = new ManualTime(Instant.parse("2026-11-21T08:00:00Z"), 1);
-  private final MortalTime mortal =
-      new MortalTime(
+  private final ManualEnv clock = new ManualEnv(Instant.parse("2026-11-21T08:00:00Z"), 1);
+  private final KillableEnv mortal =
+      new KillableEnv(
           new ForwardingEnv(clock) {
             @Override
             public void sleep(Duration duration) {
@@ -46,13 +46,13 @@ class SnapshotParticipantTest extends CutsGround {
 
   @Override
   LogContext context() {
-    return PartsOnDisk.of(
+    return FakeLogContexts.of(
         disk, mortal, new LogSettings(8 << 20, checkpointInterval, cutInterval, onFull));
   }
 
   @BeforeEach
   void join() throws Exception {
-    make(64 << 20);
+    create(64 << 20);
     volume.openSession(1, UUID, 0);
     CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
     keeper =
@@ -70,8 +70,8 @@ class SnapshotParticipantTest extends CutsGround {
 
   @AfterEach
   void endTheThreadsOfThisClock() {
-    disk.processDeath();
-    mortal.processDeath();
+    disk.killProcess();
+    mortal.killProcess();
   }
 
   /** Starts a write that must be held. */
@@ -90,7 +90,7 @@ class SnapshotParticipantTest extends CutsGround {
   }
 
   /** Keeps advancing, because the keeper may be just about to start its wait. */
-  private void passUntilEnd(Duration step) throws InterruptedException {
+  private void advanceUntilEnd(Duration step) throws InterruptedException {
     do clock.advance(step);
     while (!keeper.join(TICK));
   }
@@ -117,7 +117,7 @@ class SnapshotParticipantTest extends CutsGround {
     assertThat(snapshot.label()).isEqualTo(LABEL);
     assertThat(List.of(point.time(), snapshot.time())).containsOnly(common);
     byte[] image = new byte[BYTES];
-    WlogReplay.apply(volume.newLogReader(), cuts().getFirst().lsid(), snapshot.lsid(), image);
+    WlogReplayer.apply(volume.newLogReader(), cuts().getFirst().lsid(), snapshot.lsid(), image);
     assertThat(Arrays.mismatch(image, before)).isEqualTo(-1);
   }
 
@@ -135,7 +135,7 @@ class SnapshotParticipantTest extends CutsGround {
   void aClockThatIsFarBehindIsRefused() throws Exception {
     Instant common = cut.holdWrites().plusSeconds(1);
 
-    assertThat(refusal(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.CLOCK_SKEW);
+    assertThat(errorCode(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.CLOCK_SKEW);
   }
 
   @Test
@@ -143,11 +143,11 @@ class SnapshotParticipantTest extends CutsGround {
     Instant common = cut.holdWrites();
     CompletableFuture<Integer> held = heldWrite();
 
-    passUntilEnd(Duration.ofSeconds(1));
+    advanceUntilEnd(Duration.ofSeconds(1));
 
     assertThat(held.get()).isZero();
-    assertThat(refusal(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
-    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(errorCode(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
     assertThat(client.flush()).isZero();
     volume.cut();
     assertThat(cuts()).noneMatch(Cut::explicit);
@@ -157,9 +157,9 @@ class SnapshotParticipantTest extends CutsGround {
   void noSnapshotIsMadeIfTheCallerFallsSilentAfterTheRelease() throws Exception {
     holdAndRelease();
 
-    passUntilEnd(CommonSnapshotCommand.IDLE_TIMEOUT);
+    advanceUntilEnd(CommonSnapshotCommand.IDLE_TIMEOUT);
 
-    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
     volume.cut();
     assertThat(cuts()).noneMatch(Cut::explicit);
   }
@@ -168,7 +168,7 @@ class SnapshotParticipantTest extends CutsGround {
   void aSnapshotNeedsAConfirmedHold() throws Exception {
     cut.holdWrites();
 
-    assertThat(refusal(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
+    assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
   }
 
   @Test

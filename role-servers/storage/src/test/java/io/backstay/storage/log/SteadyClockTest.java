@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.Cut;
 import io.backstay.seam.Env;
 import io.backstay.seam.ForwardingEnv;
+import io.backstay.twin.KillableEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MortalTime;
 import io.backstay.wlog.SessionUuid;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,16 +25,16 @@ class SteadyClockTest {
   private static final LogSettings SETTINGS = new LogSettings(1 << 20, Duration.ofSeconds(10));
 
   /** The clocks of a host. Only the test changes them. */
-  private static class Clocks extends ForwardingEnv {
+  private static class FakeClockEnv extends ForwardingEnv {
     private volatile Instant wall = NOON;
     private final AtomicLong nanoTime = new AtomicLong(5_000_000_000L);
 
-    Clocks() {
+    FakeClockEnv() {
       super(Env.system());
     }
 
     /** Atomic, or a background thread could see the wall clock jump ahead of the other one. */
-    synchronized void pass(Duration time) {
+    synchronized void advance(Duration time) {
       wall = wall.plus(time);
       nanoTime.addAndGet(time.toNanos());
     }
@@ -60,7 +60,7 @@ class SteadyClockTest {
     }
   }
 
-  private final Clocks clocks = new Clocks();
+  private final FakeClockEnv clocks = new FakeClockEnv();
 
   private SteadyClock open(Optional<Instant> zero, Optional<Cut> newest) {
     return SteadyClock.open("vol0", clocks, zero, newest);
@@ -77,7 +77,7 @@ class SteadyClockTest {
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
-        Optional.of(set).filter(it -> !it.isZero()),
+        Optional.of(set).filter(duration -> !duration.isZero()),
         Optional.empty());
   }
 
@@ -85,7 +85,7 @@ class SteadyClockTest {
   void theSteadyClockIgnoresWallClockJumps() {
     SteadyClock clock = open(Optional.empty(), Optional.empty());
     clocks.set(HOUR);
-    clocks.pass(Duration.ofSeconds(10));
+    clocks.advance(Duration.ofSeconds(10));
     clock.detectAdjustment();
     assertThat(clock.now()).isEqualTo(NOON.plusSeconds(10));
     assertThat(clock.adjustment()).isEqualTo(HOUR);
@@ -108,7 +108,7 @@ class SteadyClockTest {
   void theNextProcessDetectsClockChangesMadeInBetween() {
     Instant zero = open(Optional.empty(), Optional.empty()).origin();
     clocks.set(HOUR.negated());
-    clocks.pass(Duration.ofMinutes(5));
+    clocks.advance(Duration.ofMinutes(5));
     SteadyClock next = open(Optional.of(zero), Optional.of(cut(NOON, Duration.ZERO)));
     assertThat(next.now()).isEqualTo(NOON.plusSeconds(300));
     assertThat(next.adjustment()).isEqualTo(HOUR.negated());
@@ -140,21 +140,21 @@ class SteadyClockTest {
     MemoryDisk disk = new MemoryDisk();
     disk.addBlockDevice("/dev/log", 64 << 20);
     disk.addBlockDevice("/dev/data", 1 << 20);
-    MortalTime time = new MortalTime(clocks);
-    LogContext context = PartsOnDisk.of(disk, time, SETTINGS);
+    KillableEnv time = new KillableEnv(clocks);
+    LogContext context = FakeLogContexts.of(disk, time, SETTINGS);
     LoggedVolume.format(context, 1 << 20);
     LoggedVolume volume = LoggedVolume.open(context, false);
     volume.openSession(1, new SessionUuid(1, 2), 0);
-    clocks.pass(Duration.ofSeconds(10));
+    clocks.advance(Duration.ofSeconds(10));
     Cut right = volume.cut();
     clocks.set(HOUR.negated());
-    clocks.pass(Duration.ofSeconds(10));
+    clocks.advance(Duration.ofSeconds(10));
     Cut behind = volume.cut();
-    disk.processDeath();
-    time.processDeath();
-    clocks.pass(Duration.ofSeconds(10));
+    disk.killProcess();
+    time.killProcess();
+    clocks.advance(Duration.ofSeconds(10));
     LoggedVolume next =
-        LoggedVolume.open(PartsOnDisk.of(disk, new MortalTime(clocks), SETTINGS), false);
+        LoggedVolume.open(FakeLogContexts.of(disk, new KillableEnv(clocks), SETTINGS), false);
     Cut later = next.cut();
     next.stop();
     assertThat(List.of(right, behind, later))

@@ -30,7 +30,7 @@ class TailIndexTest {
       int place = random.nextInt(round % 3 == 0 ? Math.min(128, SECTORS) : SECTORS);
       put(Math.min(place, SECTORS - length), length);
       if (random.nextInt(3) == 0) applyFirst(random.nextInt(entries.size()) / 2);
-      poll(random.nextInt(SECTORS), random);
+      checkRead(random.nextInt(SECTORS), random);
     }
     applyFirst(entries.size());
     tailIndex.forEachExtent(
@@ -55,7 +55,7 @@ class TailIndexTest {
     }
   }
 
-  private void poll(int from, SplittableRandom random) {
+  private void checkRead(int from, SplittableRandom random) {
     int to = from + 1 + random.nextInt(SECTORS - from);
     long[] found = new long[SECTORS];
     Arrays.fill(found, NOBODY);

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.nbd.WaitingClient;
+import io.backstay.nbd.BlockingExportClient;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.KillableEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MortalTime;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -32,17 +32,17 @@ class VolumeResizerTest {
   private static final int TAIL_BYTES = 256 << 10;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private final MortalTime time = new MortalTime();
+  private final KillableEnv time = new KillableEnv();
   private final Random random = new Random(9);
   private byte[] model = new byte[BYTES];
   private String data = "/data/file";
   private LoggedVolume volume;
-  private WaitingClient client;
+  private BlockingExportClient client;
 
   @AfterEach
   void endItsThreads() {
-    disk.processDeath();
-    time.processDeath();
+    disk.killProcess();
+    time.killProcess();
   }
 
   @BeforeEach
@@ -55,12 +55,12 @@ class VolumeResizerTest {
   }
 
   private LogContext context() {
-    return PartsOnDisk.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)), data);
+    return FakeLogContexts.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)), data);
   }
 
   private void open() throws IOException {
     volume = LoggedVolume.open(context(), false);
-    client = new WaitingClient(volume);
+    client = new BlockingExportClient(volume);
     model = Arrays.copyOf(model, (int) volume.sizeBytes());
   }
 
@@ -116,7 +116,7 @@ class VolumeResizerTest {
     assertThat(volume.sizeBytes()).isEqualTo(3 * BYTES);
     assertContent();
     for (int i = 0; i < 50; i++) writeAnywhere();
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
     volume.stop();
@@ -128,7 +128,7 @@ class VolumeResizerTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aCrashAtAnyStepLeavesTheOldOrNewSizeAndALargeEnoughDevice(boolean power) throws Exception {
-    EnumSet<Left> seen = EnumSet.noneOf(Left.class);
+    EnumSet<StateAfterCrash> seen = EnumSet.noneOf(StateAfterCrash.class);
     boolean died = true;
     for (int step = 1; died; step++) {
       long before = volume.sizeBytes();
@@ -136,21 +136,23 @@ class VolumeResizerTest {
       for (int i = 0; i < 10; i++) writeAnywhere();
       assertThat(client.flush()).isZero();
       died = growDying(after, step, power);
-      if (!died) disk.processDeath();
+      if (!died) disk.killProcess();
       open();
       assertThat(volume.sizeBytes()).isIn(before, after);
       assertThat(dataBytes()).isGreaterThanOrEqualTo(volume.sizeBytes());
       assertContent();
-      if (volume.sizeBytes() == after) seen.add(Left.NEW);
-      else seen.add(dataBytes() > before ? Left.OLD_WITH_A_LONGER_FILE : Left.OLD);
+      if (volume.sizeBytes() == after) seen.add(StateAfterCrash.NEW);
+      else
+        seen.add(
+            dataBytes() > before ? StateAfterCrash.OLD_WITH_A_LONGER_FILE : StateAfterCrash.OLD);
       grow(after);
       write((int) after - 512, 512);
       assertContent();
     }
-    assertThat(seen).containsExactly(Left.values());
+    assertThat(seen).containsExactly(StateAfterCrash.values());
   }
 
-  private enum Left {
+  private enum StateAfterCrash {
     OLD,
     OLD_WITH_A_LONGER_FILE,
     NEW
@@ -166,7 +168,7 @@ class VolumeResizerTest {
     disk.beforeEachOperation(_ -> {
       if (!Thread.currentThread().equals(caller) || --left[0] != 0) return;
       if (power) disk.powerLoss(random);
-      else disk.processDeath();
+      else disk.killProcess();
     });
     try {
       volume.extendDataDevice(bytes);
@@ -183,7 +185,7 @@ class VolumeResizerTest {
   @Test
   void aLongerFileUnderAVolumeOfTheOldSizeIsAdopted() throws Exception {
     volume.extendDataDevice(4 * BYTES);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertThat(volume.sizeBytes()).isEqualTo(BYTES);
     grow(2 * BYTES);
@@ -262,7 +264,7 @@ class VolumeResizerTest {
     assertThat(volume.failure()).isPresent();
     assertThat(volume.sizeBytes()).isEqualTo(BYTES);
     assertThatThrownBy(() -> volume.resize(2 * BYTES)).isInstanceOf(IOException.class);
-    disk.processDeath();
+    disk.killProcess();
     open();
     assertContent();
     grow(2 * BYTES);

@@ -2,10 +2,10 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.nbd.WaitingClient;
-import io.backstay.twin.ManualTime;
+import io.backstay.nbd.BlockingExportClient;
+import io.backstay.twin.KillableEnv;
+import io.backstay.twin.ManualEnv;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MortalTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,13 +17,13 @@ class WritePressureTest {
   private static final int TAIL_BYTES = 256 << 10;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private final ManualTime clock = new ManualTime(Instant.parse("2026-11-29T10:00:00Z"), 1);
-  private final MortalTime time = new MortalTime(clock);
+  private final ManualEnv clock = new ManualEnv(Instant.parse("2026-11-29T10:00:00Z"), 1);
+  private final KillableEnv time = new KillableEnv(clock);
 
   @AfterEach
   void endItsThreads() {
-    disk.processDeath();
-    time.processDeath();
+    disk.killProcess();
+    time.killProcess();
   }
 
   @Test
@@ -31,10 +31,10 @@ class WritePressureTest {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 3 * 4096);
     disk.addBlockDevice("/dev/data", 1 << 20);
     LogContext context =
-        PartsOnDisk.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
+        FakeLogContexts.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
     LoggedVolume.format(context, 1 << 20);
     LoggedVolume volume = LoggedVolume.open(context, false);
-    WaitingClient client = new WaitingClient(volume);
+    BlockingExportClient client = new BlockingExportClient(volume);
 
     assertThat(client.write(0, new byte[4096], false)).isZero();
     assertThat(volume.isUnderPressure()).as("by 4 KiB").isFalse();

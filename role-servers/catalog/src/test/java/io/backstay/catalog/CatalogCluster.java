@@ -1,0 +1,309 @@
+package io.backstay.catalog;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.device.FileDirectory;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogVersion;
+import io.backstay.model.NodeList;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.SignedContent;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeInfo;
+import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
+import io.backstay.wire.UnreachableException;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+
+/**
+ * Catalog nodes with real Ratis and real files. They call each other in memory, over links that a
+ * test can cut.
+ */
+final class CatalogCluster implements AutoCloseable {
+
+  private static final Duration AWAIT_MAX = Duration.ofSeconds(90);
+  private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
+
+  private static final RecordSigner SIGNER =
+      new RecordSigner() {
+        @Override
+        public SignedContent sign(byte[] content) {
+          return CatalogFixtures.UNSIGNED.sign(content);
+        }
+
+        @Override
+        public NodeList verifyNodes(SignedContent signed) {
+          try {
+            return Cbor.decodeNodeList(signed);
+          } catch (MalformedFrameException e) {
+            throw new AssertionError(e);
+          }
+        }
+      };
+
+  private final Path root;
+  private final Env env = Env.system();
+  private final Map<String, CatalogNode> running = new ConcurrentSkipListMap<>();
+  private final Map<String, Duration> clocks = new ConcurrentHashMap<>();
+
+  /** Pairs of caller and receiver. */
+  private final Set<List<String>> cuts = ConcurrentHashMap.newKeySet();
+
+  /** Stands in for each node's copy of the catalog. */
+  private volatile Membership copy = Membership.UNKNOWN;
+
+  /** Starts the single node c0. */
+  CatalogCluster(Path root) throws Exception {
+    this.root = root;
+    start("c0");
+    assertSucceeds(new Command.WriteServer(record("c0"), 0));
+  }
+
+  /** Starts c0, c1 and c2, and waits until they all vote. */
+  static CatalogCluster startThreeNodes(Path root) throws Exception {
+    CatalogCluster catalogCluster = new CatalogCluster(root);
+    catalogCluster.setMembers(3, "c0", "c1", "c2");
+    return catalogCluster;
+  }
+
+  private static ServerRecord record(String name) {
+    return new ServerRecord(name, Role.CATALOG, "h" + name, name + ":1", "");
+  }
+
+  Path directory(String name) {
+    return root.resolve(name);
+  }
+
+  void start(String name) throws IOException {
+    Directory directory = FileDirectory.openOrCreate(Files.createDirectories(directory(name)));
+    Env own =
+        new ForwardingEnv(env) {
+          @Override
+          public Instant now() {
+            return delegate.now().plus(clocks.getOrDefault(name, Duration.ZERO));
+          }
+        };
+    CatalogService service =
+        new CatalogService("g", directory, SIGNER, own, new SimpleMeterRegistry());
+    CatalogNode node =
+        new CatalogNode(name, service, directory, SIGNER, new ClusterNodeContext(name), own);
+    node.start();
+    running.put(name, node);
+  }
+
+  void stop(String name) {
+    running.remove(name).stop();
+  }
+
+  /** Starts a node with an empty directory, as its supervisor does. */
+  void startEmpty(String name) throws IOException {
+    FileDirectory.openOrCreate(root).delete(name);
+    RaftFiles.createEmpty(FileDirectory.openOrCreate(Files.createDirectories(directory(name))));
+    start(name);
+  }
+
+  /** Makes these the nodes, starts the new ones, and waits until Raft has exactly these members. */
+  void setMembers(int voters, String... names) throws Exception {
+    Membership before = records().membership();
+    for (String name : names)
+      if (before.server(name).isEmpty()) {
+        assertSucceeds(new Command.WriteServer(record(name), 0));
+        startEmpty(name);
+      }
+    NodeList present = before.list().orElseGet(() -> NodeList.of("g", node("c0")));
+    NodeList next =
+        present.nextVersion(voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
+    copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
+    assertSucceeds(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
+    await(
+        "the members " + List.of(names),
+        () ->
+            leading()
+                .filter(leader ->
+                    voters == 1
+                        ? leader.id().isEmpty()
+                        : !leader.isChanging()
+                            && leader.voters().size() == voters
+                            && Stream.concat(leader.voters().stream(), leader.standbys().stream())
+                                .map(NodeInfo::nameOf)
+                                .sorted()
+                                .toList()
+                                .equals(List.of(names)))
+                .isPresent());
+    awaitSameState(names);
+  }
+
+  static NodeList.Node node(String name) {
+    return new NodeList.Node(name, false, "key of " + name, "");
+  }
+
+  void setClock(String name, Duration ahead) {
+    clocks.put(name, ahead);
+  }
+
+  /** Drops the calls of one node to another, but not those in the other direction. */
+  void cutLink(String from, String to) {
+    cuts.add(List.of(from, to));
+  }
+
+  void isolate(String name) {
+    for (ServerRecord other : copy.servers()) {
+      cutLink(name, other.name());
+      cutLink(other.name(), name);
+    }
+  }
+
+  void reconnect() {
+    cuts.clear();
+  }
+
+  Reply callNode(String name, Command command) {
+    CatalogNode node = running.get(name);
+    try {
+      return node == null
+          ? new Reply.NotLeader(Optional.empty(), List.of(), false)
+          : node.handle(OPERATOR, command);
+    } catch (BackstayException e) {
+      return new Reply.Refused(e.error());
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Asks each node in turn until one answers as the leader. */
+  Reply callLeader(Command command) throws InterruptedException {
+    AtomicReference<Reply> answer = new AtomicReference<>();
+    await(
+        "a leader",
+        () ->
+            running.keySet().stream()
+                .anyMatch(name -> {
+                  answer.set(callNode(name, command));
+                  return !(answer.get() instanceof Reply.NotLeader);
+                }));
+    return answer.get();
+  }
+
+  void assertSucceeds(Command command) throws InterruptedException {
+    assertThat(callLeader(command)).isNotInstanceOf(Reply.Refused.class);
+  }
+
+  Reply.CatalogRecords records() throws InterruptedException {
+    return (Reply.CatalogRecords) callLeader(new Command.ReadCatalog());
+  }
+
+  NodeInfo info(String name) {
+    return (NodeInfo) callNode(name, new Command.DescribeNode(true));
+  }
+
+  private Optional<NodeInfo> leading() {
+    return running.keySet().stream()
+        .map(this::info)
+        .filter(info -> info.state() == NodeInfo.State.LEADER)
+        .max(Comparator.comparingLong(NodeInfo::term));
+  }
+
+  String leader() throws InterruptedException {
+    AtomicReference<String> name = new AtomicReference<>();
+    await(
+        "a leader",
+        () -> {
+          leading().ifPresent(info -> name.set(info.name()));
+          return name.get() != null;
+        });
+    return name.get();
+  }
+
+  /** The running nodes other than this one. */
+  List<String> nodesExcept(String name) {
+    return running.keySet().stream().filter(other -> !other.equals(name)).toList();
+  }
+
+  /** Waits until these nodes have applied the leader's state, and have the same hash for it. */
+  void awaitSameState(String... names) throws InterruptedException {
+    CatalogVersion mark = records().version();
+    await(
+        "revision " + mark.revision(),
+        () ->
+            Stream.of(names)
+                .allMatch(name ->
+                    info(name).details().orElseThrow().appliedVersion().equals(Optional.of(mark))));
+    assertThat(
+            Stream.of(names).map(name -> info(name).details().orElseThrow().stateHash()).distinct())
+        .hasSize(1);
+  }
+
+  void await(String what, BooleanSupplier condition) throws InterruptedException {
+    long deadline = env.nanoTime() + AWAIT_MAX.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (env.nanoTime() - deadline > 0)
+        throw new AssertionError(
+            "no sign of %s: %s"
+                .formatted(what, running.keySet().stream().map(this::info).toList()));
+      env.sleep(Duration.ofMillis(20));
+    }
+  }
+
+  @Override
+  public void close() {
+    List.copyOf(running.keySet()).forEach(this::stop);
+  }
+
+  private final class ClusterNodeContext extends FakeNodeContext {
+    private final String name;
+
+    ClusterNodeContext(String name) {
+      this.name = name;
+    }
+
+    @Override
+    public Membership membership() {
+      return copy;
+    }
+
+    @Override
+    public Reply call(ServerRecord server, Command command, Duration limit)
+        throws BackstayException, UnreachableException, InterruptedException {
+      CatalogNode node = running.get(server.name());
+      if (node == null || cuts.contains(List.of(name, server.name())))
+        throw new UnreachableException(server.name() + " is cut off", null);
+      // As on a real network, interrupting the caller must not interrupt the receiver. Ratis
+      // interrupts the remaining vote requests once it has a majority, which would otherwise abort
+      // the receiver's write of its new term.
+      var answer = new FutureTask<>(() -> node.handle(new Peer("g", name, Role.CATALOG), command));
+      env.fork("answer " + name, answer);
+      try {
+        return answer.get();
+      } catch (ExecutionException e) {
+        if (e.getCause() instanceof BackstayException refused) throw refused;
+        if (e.getCause() instanceof RuntimeException unchecked) throw unchecked;
+        if (e.getCause() instanceof IOException) throw new UnreachableException(e.getMessage(), e);
+        throw new AssertionError(e.getCause());
+      }
+    }
+  }
+}

@@ -1,0 +1,50 @@
+package io.backstay.roles;
+
+import io.backstay.seam.Env;
+import io.backstay.seam.ForwardingEnv;
+import io.backstay.seam.WakeSignal;
+import io.backstay.twin.AdjustedTimeoutSignal;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Lets the scrub's thread look often and never wait, and lets a test act between its reads. */
+final class ScrubEnv extends ForwardingEnv {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(40);
+
+  private final AtomicLong totalPause = new AtomicLong();
+
+  /** Runs in the scrub's thread whenever that thread slows itself down. */
+  volatile Runnable whenPausing = () -> {};
+
+  ScrubEnv(Env env) {
+    super(env);
+  }
+
+  /** For how long the scrub would have paused. */
+  Duration totalPause() {
+    return Duration.ofNanos(totalPause.get());
+  }
+
+  private static boolean isScrub() {
+    return Thread.currentThread().getName().equals("scrub");
+  }
+
+  @Override
+  public long nanoTime() {
+    return isScrub() ? totalPause.get() : delegate.nanoTime();
+  }
+
+  @Override
+  public void sleep(Duration duration) throws InterruptedException {
+    if (isScrub()) {
+      totalPause.addAndGet(duration.toNanos());
+      whenPausing.run();
+    } else delegate.sleep(duration);
+  }
+
+  @Override
+  public WakeSignal newSignal() {
+    return new AdjustedTimeoutSignal(
+        delegate.newSignal(), atMost -> isScrub() ? POLL_INTERVAL : atMost);
+  }
+}

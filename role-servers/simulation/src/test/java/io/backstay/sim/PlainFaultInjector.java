@@ -1,0 +1,112 @@
+package io.backstay.sim;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Injects each {@link Fault} into a group with plain volumes, and repairs it. */
+final class PlainFaultInjector extends GroupFaultInjector {
+  private static final Duration CLOCKS_AHEAD_MAX = Duration.ofDays(20);
+
+  private final ReplyChecker replyChecker;
+  private final DiskStateChecker stateChecker;
+
+  PlainFaultInjector(
+      SimulatedGroup group,
+      FakeWorkflowEngine engine,
+      ReplyChecker replyChecker,
+      DiskStateChecker stateChecker,
+      FaultScheduler faultScheduler) {
+    super(group, engine, faultScheduler, Duration.ofSeconds(20));
+    this.replyChecker = replyChecker;
+    this.stateChecker = stateChecker;
+  }
+
+  @Override
+  protected void inject(Fault fault, SimulatedServer server) throws IOException {
+    switch (fault) {
+      case ROT -> rot();
+      case SOURCE_CHANGE -> armOrInject("s0", fault);
+      case CLOCK_JUMP -> clockJump(server.host());
+      default -> throw new IllegalArgumentException("not here: " + fault);
+    }
+  }
+
+  @Override
+  protected void injectOther(String name, Fault fault) {
+    if (fault != Fault.SOURCE_CHANGE)
+      throw new IllegalArgumentException("no server is struck by " + fault);
+    try {
+      changeSource();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  protected void losePower(SimulatedHost node) {
+    node.losePower(random);
+    try {
+      stateChecker.checkAllBytes(node);
+      for (VolumeModel volume : replyChecker.volumes().values())
+        volume.source().recordChangeStamp();
+    } catch (InvariantViolation e) {
+      replyChecker.violations().add(e);
+    } catch (IOException e) {
+      replyChecker
+          .violations()
+          .add(
+              new InvariantViolation(
+                  "6", node.name() + " cannot be read after a loss of power: " + e));
+    }
+  }
+
+  private void rot() throws IOException {
+    if (group.archive().host().pool().isPresent()) return; // Its disks rot instead.
+    VolumeModel volume = pickRandom(List.copyOf(replyChecker.volumes().values()));
+    List<PointModel> there = new ArrayList<>();
+    for (JsonNode image : images(volume)) {
+      PointModel point = volume.points().get(image.get("point").get("gid").asLong());
+      if (point != null && !volume.corruptedGids().contains(point.gid())) there.add(point);
+    }
+    if (there.isEmpty()) return;
+    PointModel point = pickRandom(there);
+    boolean image = random.nextBoolean();
+    String path = image ? point.rawPath(volume.name()) : point.sumsPath(volume.name());
+    long size = group.archive().host().sizeBytes(path);
+    long offset = random.nextLong(random.nextInt(4) == 0 ? Math.min(size, 64) : size);
+    recordAndRun(
+        Fault.ROT,
+        path + " " + offset,
+        () -> {
+          boolean matters = !image || point.image().hasDataAt(offset);
+          volume.recordCorruption(point.gid(), group.scheduler().nanos(), image && matters);
+          group.archive().host().disk().flipBit(path, offset, random.nextInt(8));
+        });
+  }
+
+  private Iterable<JsonNode> images(VolumeModel volume) throws IOException {
+    return stateChecker
+        .metadata(group.archive(), volume.name())
+        .<Iterable<JsonNode>>map(meta -> meta.get("images"))
+        .orElse(List.of());
+  }
+
+  private void changeSource() throws IOException {
+    SourceVolume source = pickRandom(List.copyOf(replyChecker.volumes().values())).source();
+    faultScheduler.count(Fault.SOURCE_CHANGE);
+    group.trace("fault: SOURCE_CHANGE " + source.name());
+    source.change(random, group.scheduler().nanos());
+  }
+
+  private void clockJump(SimulatedHost node) {
+    Duration jump =
+        faultScheduler.randomDuration(
+            random.nextInt(3) == 0 ? Duration.ofDays(2) : Duration.ofMinutes(40));
+    if (node.clockAheadNanos() + jump.toNanos() > CLOCKS_AHEAD_MAX.toNanos()) return;
+    recordAndRun(Fault.CLOCK_JUMP, node.name() + " " + jump, () -> node.jumpClock(jump.toNanos()));
+  }
+}

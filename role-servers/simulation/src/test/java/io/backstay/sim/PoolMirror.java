@@ -1,0 +1,113 @@
+package io.backstay.sim;
+
+import io.backstay.seam.Directory;
+import io.backstay.twin.MemoryDisk;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.nio.ByteBuffer;
+import java.nio.file.NotDirectoryException;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Repeats each change that succeeds in a pool on the host's own disk, where the checks look for an
+ * archive's files. The archive never reads this mirror. At each start it is replaced by what the
+ * pool has recovered, so the checks see whatever a crash has lost or damaged.
+ */
+final class PoolMirror implements InvocationHandler {
+  private static final String VOLUMES = "volumes";
+  private static final Set<String> REPEATED =
+      Set.of(
+          "child",
+          "append",
+          "createDevice",
+          "openDevice",
+          "rename",
+          "delete",
+          "sync",
+          "write",
+          "zero",
+          "extend",
+          "allocate",
+          "truncate",
+          "flush");
+
+  private final SimulatedHost node;
+  private final Object real;
+  private final Object mirror;
+
+  private PoolMirror(SimulatedHost node, Object real, Object mirror) {
+    this.node = node;
+    this.real = real;
+    this.mirror = mirror;
+  }
+
+  /** Renews the mirror, and returns a root that keeps it up to date. */
+  static Directory wrap(Directory root, SimulatedHost node) throws IOException {
+    // The process may die while it reads, so the old mirror is replaced only afterwards.
+    Directory read = new MemoryDisk().directory("/");
+    if (root.exists(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES));
+    return node.inspect(mount -> {
+      Directory state = mount.directory(SimulatedHost.STATE);
+      state.delete(VOLUMES);
+      copy(read, state);
+      return (Directory) proxy(Directory.class, new PoolMirror(node, root, state));
+    });
+  }
+
+  private static void copy(Directory from, Directory to) throws IOException {
+    for (String name : from.list()) {
+      Optional<Directory> folder = folder(from, name);
+      if (folder.isPresent()) copy(folder.get(), to.child(name));
+      else to.writeAtomically(name, from.read(name));
+    }
+    to.sync();
+  }
+
+  static Optional<Directory> folder(Directory parent, String name) throws IOException {
+    try {
+      return Optional.of(parent.child(name));
+    } catch (NotDirectoryException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Object proxy(Class<?> type, PoolMirror handler) {
+    return Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler);
+  }
+
+  @Override
+  @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
+  public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+    if (method.getName().equals("equals")) return proxy == arguments[0];
+    if (Set.of("publish", "relief").contains(method.getName()))
+      return InvocationHandler.invokeDefault(proxy, method, arguments);
+    Object[] same =
+        Stream.ofNullable(arguments)
+            .flatMap(Stream::of)
+            .map(argument -> argument instanceof ByteBuffer bytes ? bytes.duplicate() : argument)
+            .toArray();
+    Object result;
+    try {
+      result = method.invoke(real, arguments);
+    } catch (InvocationTargetException e) {
+      throw e.getCause();
+    }
+    if (!REPEATED.contains(method.getName())) return result;
+    return node.inspect(_ -> {
+      try {
+        Object mirrorResult = method.invoke(mirror, same);
+        return result == null
+            ? null
+            : proxy(method.getReturnType(), new PoolMirror(node, result, mirrorResult));
+      } catch (ReflectiveOperationException e) {
+        throw new LinkageError(
+            "only the pool accepts %s of %s".formatted(method.getName(), real), e);
+      }
+    });
+  }
+}

@@ -1,0 +1,222 @@
+package io.backstay.sim;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.metadata.MetadataFile;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.DeviceProvider;
+import io.backstay.seam.Directory;
+import io.backstay.twin.MemoryDisk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/** A host: its disks, its clock and its servers. */
+public final class SimulatedHost {
+  public static final String STATE = "/state";
+
+  /** Accesses the disk without faults, time or trace. */
+  public interface DiskAccess<T> {
+    T apply(MemoryDisk.Mount mount) throws IOException;
+  }
+
+  private final String name;
+  private final MemoryDisk disk;
+  private final ByteBuffer scratch = BufferPool.allocateAligned(ModelImage.RANGE_BYTES);
+  private final List<SimulatedServer> servers = new ArrayList<>();
+  private MemoryDisk.Mount omniscient;
+  private Optional<SimulatedPool> pool = Optional.empty();
+  private boolean inspecting;
+  private long clockAheadNanos;
+  private int losses;
+
+  /**
+   * @param hook called before each operation of a server
+   */
+  SimulatedHost(String name, int alignmentBytes, Consumer<String> hook) {
+    this.name = name;
+    this.disk = new MemoryDisk(alignmentBytes);
+    this.omniscient = disk.mount("world on " + name);
+    makeDirectories();
+    disk.beforeEachOperation(operation -> {
+      if (!inspecting) hook.accept(operation);
+    });
+  }
+
+  public String name() {
+    return name;
+  }
+
+  public MemoryDisk disk() {
+    return disk;
+  }
+
+  /** The disks of this host's archive, if it has a pool. */
+  Optional<SimulatedPool> pool() {
+    return pool;
+  }
+
+  void add(SimulatedPool disks) {
+    pool = Optional.of(disks);
+  }
+
+  void add(SimulatedServer server) {
+    servers.add(server);
+  }
+
+  public List<SimulatedServer> servers() {
+    return List.copyOf(servers);
+  }
+
+  public long clockAheadNanos() {
+    return clockAheadNanos;
+  }
+
+  public void jumpClock(long nanos) {
+    clockAheadNanos += nanos;
+  }
+
+  /** Number of power losses on this host. */
+  public int powerLosses() {
+    return losses;
+  }
+
+  /** All servers die. Data that was not durable may be lost. */
+  public void losePower(RandomGenerator random) {
+    losses++;
+    servers.forEach(SimulatedServer::kill);
+    disk.powerLoss(random);
+    pool.ifPresent(disks -> disks.losePower(random));
+    omniscient = disk.mount("world on " + name);
+  }
+
+  /** All servers die, and their disk is empty afterwards. */
+  public void loseDisk() {
+    servers.forEach(SimulatedServer::kill);
+    disk.wipe();
+    omniscient = disk.mount("world on " + name);
+    makeDirectories();
+  }
+
+  /** Creates the directories for users' paths. */
+  private void makeDirectories() {
+    for (String made : List.of("/dev", "/restore")) disk.mount("mkdir").directory(made);
+  }
+
+  public <T> T inspect(DiskAccess<T> action) throws IOException {
+    inspecting = true;
+    disk.faultsEnabled(false);
+    try {
+      return action.apply(omniscient);
+    } finally {
+      disk.faultsEnabled(true);
+      inspecting = false;
+    }
+  }
+
+  /** Names in a directory below the state directory; empty if the directory does not exist. */
+  public List<String> list(String... path) throws IOException {
+    return inspect(mount -> {
+      Optional<Directory> directory = directory(mount, path);
+      return directory.isPresent() ? directory.get().list() : List.of();
+    });
+  }
+
+  private static Optional<Directory> directory(MemoryDisk.Mount mount, String... path)
+      throws IOException {
+    Directory at = mount.directory(STATE);
+    for (String name : path) {
+      if (!at.exists(name)) return Optional.empty();
+      at = at.child(name);
+    }
+    return Optional.of(at);
+  }
+
+  /** A server's metadata file, if it exists. */
+  public Optional<JsonNode> metadata(String file, String... path) throws IOException {
+    return inspect(mount -> {
+      Optional<Directory> directory = directory(mount, path);
+      return directory.isPresent()
+          ? new MetadataFile<>(directory.get(), file, JsonNode.class).load()
+          : Optional.empty();
+    });
+  }
+
+  /** Disk space of all files. */
+  public long usedBytes() throws IOException {
+    long much = 1L << 50;
+    disk.capacity(much);
+    inspecting = true;
+    try {
+      return much - omniscient.directory("/").usableBytes();
+    } finally {
+      inspecting = false;
+      disk.capacity(Long.MAX_VALUE);
+    }
+  }
+
+  public boolean isDirectory(String path) {
+    try {
+      sizeBytes(path);
+      return false;
+    } catch (IOException e) {
+      return true;
+    }
+  }
+
+  /** Size of a file or device; 0 if it does not exist. */
+  public long sizeBytes(String path) throws IOException {
+    return inspect(mount -> mount.devices().examine(path).sizeBytes());
+  }
+
+  /** The data of a file or device, at most {@code lengthBytes}. */
+  public byte[] read(String path, long offset, int lengthBytes) throws IOException {
+    return inspect(mount -> {
+      try (BlockDevice device = mount.devices().openReadOnly(path)) {
+        int length = (int) Math.max(0, Math.min(lengthBytes, device.sizeBytes() - offset));
+        int aligned = length + device.alignmentBytes() - 1 & -device.alignmentBytes();
+        ByteBuffer buffer = scratch.clear().limit(aligned);
+        if (offset + aligned > device.sizeBytes()) buffer.limit(length);
+        device.read(offset, buffer);
+        byte[] bytes = new byte[length];
+        buffer.get(0, bytes);
+        return bytes;
+      }
+    });
+  }
+
+  /** All bytes of a file. */
+  public byte[] readAll(String path) throws IOException {
+    byte[] all = new byte[(int) sizeBytes(path)];
+    for (int at = 0; at < all.length; at += ModelImage.RANGE_BYTES) {
+      byte[] range = read(path, at, ModelImage.RANGE_BYTES);
+      System.arraycopy(range, 0, all, at, range.length);
+    }
+    return all;
+  }
+
+  void write(String path, long offset, byte[] bytes) throws IOException {
+    inspect(mount -> {
+      try (BlockDevice device = mount.devices().openWritable(path)) {
+        device.write(offset, scratch.clear().put(bytes).flip());
+        device.flush();
+        return bytes;
+      }
+    });
+  }
+
+  /** Creates a file or block device filled with zeroes. */
+  public void createZeroed(String path, boolean blockDevice, long sizeBytes) throws IOException {
+    if (blockDevice) disk.addBlockDevice(path, sizeBytes);
+    else
+      inspect(mount -> {
+        DeviceProvider devices = mount.devices();
+        devices.create(path, sizeBytes).close();
+        return devices;
+      });
+  }
+}
