@@ -12,7 +12,15 @@ import java.util.Optional;
  * Checks whether new points of a volume depend on stored data that is known to be damaged. If so, a
  * backup or replication fails even though all of its data arrived (rule P19).
  */
-record BaseDamageChecker(ActivityRpcClient calls, String volume) {
+final class BaseDamageChecker {
+  private final ActivityRpcClient calls;
+  private final String volume;
+
+  BaseDamageChecker(ActivityRpcClient calls, String volume) {
+    this.calls = calls;
+    this.volume = volume;
+  }
+
   /** Fails if the new point depends on damaged data at the destination archive. */
   void requireIntact(Work work) {
     Optional<String> archive =

@@ -34,11 +34,20 @@ import java.util.stream.Stream;
 /**
  * Copies the directories of all nodes to this host, builds new ones as {@code backstay dqlite
  * recover} does, and sends them back.
- *
- * @param heartbeat called after each part is transferred; may throw to abort
  */
-record DqliteClusterRebuilder(ActivityRpcClient calls, Runnable heartbeat) {
+final class DqliteClusterRebuilder {
   private static final int TRIES = 3;
+
+  private final ActivityRpcClient calls;
+  private final Runnable heartbeat;
+
+  /**
+   * @param heartbeat called after each part is transferred; may throw to abort
+   */
+  DqliteClusterRebuilder(ActivityRpcClient calls, Runnable heartbeat) {
+    this.calls = calls;
+    this.heartbeat = heartbeat;
+  }
 
   /**
    * @param work an empty directory on this host

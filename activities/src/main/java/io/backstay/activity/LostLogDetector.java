@@ -28,7 +28,14 @@ import java.util.Optional;
  *
  * <p>A server that does not answer may have the log, so nothing counts as lost yet.
  */
-record LostLogDetector(ActivityRpcClient calls, AwaitedPoint point) {
+final class LostLogDetector {
+  private final ActivityRpcClient calls;
+  private final AwaitedPoint point;
+
+  LostLogDetector(ActivityRpcClient calls, AwaitedPoint point) {
+    this.calls = calls;
+    this.point = point;
+  }
 
   /**
    * Why the point can never exist; empty if it may still arrive. Assumes that no archive has it.

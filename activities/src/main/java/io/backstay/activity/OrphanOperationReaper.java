@@ -15,8 +15,14 @@ import org.slf4j.LoggerFactory;
  * make no reservation. Without this class, an abandoned restore or verification would block its
  * target and hold its point until the server parks it after 30 minutes.
  */
-record OrphanOperationReaper(RunLiveness liveness) {
+final class OrphanOperationReaper {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanOperationReaper.class);
+
+  private final RunLiveness liveness;
+
+  OrphanOperationReaper(RunLiveness liveness) {
+    this.liveness = liveness;
+  }
 
   /** Sends a command to the server named in the order. */
   interface CommandSender {

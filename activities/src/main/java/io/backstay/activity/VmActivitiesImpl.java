@@ -8,7 +8,13 @@ import io.backstay.wire.VmCommand;
 import java.util.Optional;
 
 /** Implements {@link VmActivities} with one command each. */
-public record VmActivitiesImpl(ActivityRpcClient calls) implements VmActivities {
+public final class VmActivitiesImpl implements VmActivities {
+  private final ActivityRpcClient calls;
+
+  public VmActivitiesImpl(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
+
   @Override
   public VmRestorePreview prepareVm(String run, VmRestoreRequest order, SignedContent access) {
     Optional<SignedContent> grant =

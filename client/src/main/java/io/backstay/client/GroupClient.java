@@ -29,10 +29,27 @@ import io.backstay.client.volume.VolumeClient;
  * code; {@link io.backstay.wire.UnreachableException} if a required server does not respond; and
  * {@link IllegalArgumentException} for invalid input. A result that combines several servers'
  * responses names the servers that did not respond.
- *
- * @param probe inspects the host on which this client runs
  */
-public record GroupClient(ClientConnection connection, HostProbe probe) {
+public final class GroupClient {
+  private final ClientConnection connection;
+  private final HostProbe probe;
+
+  /**
+   * @param probe inspects the host on which this client runs
+   */
+  public GroupClient(ClientConnection connection, HostProbe probe) {
+    this.connection = connection;
+    this.probe = probe;
+  }
+
+  public ClientConnection connection() {
+    return connection;
+  }
+
+  public HostProbe probe() {
+    return probe;
+  }
+
   /** State, health and diagnosis. */
   public StatusClient status() {
     return new StatusClient(connection, probe);

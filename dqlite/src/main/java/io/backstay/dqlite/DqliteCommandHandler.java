@@ -9,7 +9,13 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /** Executes {@link DqliteCommand}s on this host. The server must authorise them first. */
-public record DqliteCommandHandler(NodeDirectory.WriterLookup writerLookup) {
+public final class DqliteCommandHandler {
+  private final NodeDirectory.WriterLookup writerLookup;
+
+  public DqliteCommandHandler(NodeDirectory.WriterLookup writerLookup) {
+    this.writerLookup = writerLookup;
+  }
+
   public Reply handle(DqliteCommand command) throws BackstayException, IOException {
     switch (command) {
       case DqliteCommand.FindDqlite find -> {

@@ -26,7 +26,7 @@ import java.util.Set;
  * through an underlying device. There is no evidence if the counts are switched off (queue/iostats)
  * or /sys is missing.
  */
-record ChangeStampReader(Env env) {
+final class ChangeStampReader {
   /** Longer than a tick of the kernel's coarse clock (at most 10 ms). */
   private static final Duration TICK = Duration.ofMillis(20);
 
@@ -38,6 +38,12 @@ record ChangeStampReader(Env env) {
 
   private static final Set<String> NETWORK_FILE_SYSTEMS =
       Set.of("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "ceph", "afs", "lustre", "glusterfs");
+
+  private final Env env;
+
+  ChangeStampReader(Env env) {
+    this.env = env;
+  }
 
   ChangeStamp read(Path path) throws IOException {
     FileStatus status = FileStatus.of(path);

@@ -8,13 +8,19 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Reads a disk's SMART data with smartctl, if that is installed. */
-record SmartctlReader(ProgramRunner programRunner) {
+final class SmartctlReader {
   private static final String PROGRAM = "smartctl";
   private static final String PASSED = "/smart_status/passed";
   private static final int TIMEOUT_SECONDS = 10;
 
   /** The ATA attributes that count reallocated, uncorrectable and pending sectors. */
   private static final Set<Integer> BAD_SECTORS = Set.of(5, 187, 197, 198);
+
+  private final ProgramRunner programRunner;
+
+  SmartctlReader(ProgramRunner programRunner) {
+    this.programRunner = programRunner;
+  }
 
   /**
    * Empty if the disk reports no problem. Does not wake a sleeping disk.

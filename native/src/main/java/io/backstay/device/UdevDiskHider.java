@@ -16,10 +16,8 @@ import org.slf4j.LoggerFactory;
  * <p>Each volume has one rules file, which Debian also copies into the initramfs. It runs udev's
  * blkid probe early and erases the result. udev probes only once per event, so the standard rules
  * then create no link by UUID or label, and start neither LVM nor md.
- *
- * @param owner distinguishes this server's files from those of other servers on the host
  */
-public record UdevDiskHider(String owner, ProgramRunner programRunner) {
+public final class UdevDiskHider {
   private static final Logger LOG = LoggerFactory.getLogger(UdevDiskHider.class);
   private static final Path DIRECTORY = Path.of("/etc/udev/rules.d");
 
@@ -47,6 +45,17 @@ public record UdevDiskHider(String owner, ProgramRunner programRunner) {
   /** The attached device repeats the partition table, too, if that is part of the volume. */
   private static final String PARTITIONS =
       "ENV{ID_PART_ENTRY_UUID}=\"\", ENV{ID_PART_ENTRY_NAME}=\"\"";
+
+  private final String owner;
+  private final ProgramRunner programRunner;
+
+  /**
+   * @param owner distinguishes this server's files from those of other servers on the host
+   */
+  public UdevDiskHider(String owner, ProgramRunner programRunner) {
+    this.owner = owner;
+    this.programRunner = programRunner;
+  }
 
   /**
    * Durable on return. Does nothing for a file, without udev or root, or if the disk has no unique

@@ -33,7 +33,15 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /** Plans the runs that name a bucket in place of an archive (rule Q3). */
-record BucketPlanner(ActivityRpcClient calls, Plan.Head head) {
+final class BucketPlanner {
+  private final ActivityRpcClient calls;
+  private final Plan.Head head;
+
+  BucketPlanner(ActivityRpcClient calls, Plan.Head head) {
+    this.calls = calls;
+    this.head = head;
+  }
+
   /** Whether to treat the name as a bucket, because no server has it. False for null. */
   boolean isBucketName(String name) {
     return name != null && BucketResolver.mayBeBucket(calls.catalog(), name);

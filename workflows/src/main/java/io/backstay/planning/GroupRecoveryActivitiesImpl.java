@@ -29,9 +29,18 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 /** Implements {@link GroupRecoveryActivities} with requests to the servers. */
-public record GroupRecoveryActivitiesImpl(
-    ActivityRpcClient calls, GroupDiagnoser diagnoser, Env env) implements GroupRecoveryActivities {
+public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivities {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+  private final ActivityRpcClient calls;
+  private final GroupDiagnoser diagnoser;
+  private final Env env;
+
+  public GroupRecoveryActivitiesImpl(ActivityRpcClient calls, GroupDiagnoser diagnoser, Env env) {
+    this.calls = calls;
+    this.diagnoser = diagnoser;
+    this.env = env;
+  }
 
   @Override
   public GroupRecoveryPlan diagnoseGroup(RecoverGroupWorkflow.Input input) {

@@ -29,9 +29,15 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /** Collects the facts for {@link NewCopyPolicy} from the servers that are up. */
-public record NewCopyPlanner(ActivityRpcClient calls) {
+public final class NewCopyPlanner {
   /** With more reasons than this, they might not fit into the run's result. */
   private static final int REASONS_MAX = 100;
+
+  private final ActivityRpcClient calls;
+
+  public NewCopyPlanner(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
 
   /**
    * The storage servers, proxies and archives that answer, except archives that cannot read their

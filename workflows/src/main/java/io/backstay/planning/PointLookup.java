@@ -23,8 +23,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Finds a point at one of the archives of a volume. */
-record PointLookup(ActivityRpcClient calls) {
+final class PointLookup {
   private static final Logger LOG = LoggerFactory.getLogger(PointLookup.class);
+
+  private final ActivityRpcClient calls;
+
+  PointLookup(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
 
   /**
    * @param newer a newer point at another archive, if the user explicitly chose {@code archive}

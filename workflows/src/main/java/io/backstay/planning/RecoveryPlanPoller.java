@@ -11,12 +11,8 @@ import io.temporal.failure.ApplicationFailure;
 import java.time.Duration;
 import java.util.function.Supplier;
 
-/**
- * Waits in an activity while a recovery has nothing else to do.
- *
- * @param planner makes the next plan
- */
-public record RecoveryPlanPoller(Env env, Supplier<RecoveryPlan> planner) {
+/** Waits in an activity while a recovery has nothing else to do. */
+public final class RecoveryPlanPoller {
   private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(5);
 
   /** Number of heartbeats between two plans. */
@@ -24,6 +20,17 @@ public record RecoveryPlanPoller(Env env, Supplier<RecoveryPlan> planner) {
 
   /** Most waits are short, so during this time there is a new plan every second. */
   private static final Duration EARLY = Duration.ofSeconds(20);
+
+  private final Env env;
+  private final Supplier<RecoveryPlan> planner;
+
+  /**
+   * @param planner makes the next plan
+   */
+  public RecoveryPlanPoller(Env env, Supplier<RecoveryPlan> planner) {
+    this.env = env;
+    this.planner = planner;
+  }
 
   /** Returns the total duration of all attempts. */
   public Duration awaitChange(RecoveryPlan plan, Duration timeout) {

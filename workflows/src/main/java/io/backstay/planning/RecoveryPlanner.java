@@ -17,7 +17,12 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** Queries a volume's servers for the facts that {@link RecoveryStepSelector} needs. */
-record RecoveryPlanner(ActivityRpcClient calls) {
+final class RecoveryPlanner {
+  private final ActivityRpcClient calls;
+
+  RecoveryPlanner(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
 
   RecoveryPlan planNextStep(Plan.Head head, String volume, boolean hasWaited) {
     CatalogView view = calls.catalog();

@@ -16,7 +16,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-record ServerQueries(ActivityRpcClient calls) {
+final class ServerQueries {
+  private final ActivityRpcClient calls;
+
+  ServerQueries(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
+
   /** The volume's facts from each listed server that has the volume. All servers must respond. */
   Map<String, Reply.VolumeInfo> volumeInfo(String volume, List<String> servers) {
     Map<String, Reply.VolumeInfo> info = new TreeMap<>();

@@ -15,7 +15,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /** Collects the facts for plans that involve a volume's standby (rule R8). */
-record StandbyPlanner(ActivityRpcClient calls) {
+final class StandbyPlanner {
+  private final ActivityRpcClient calls;
+
+  StandbyPlanner(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
 
   StandbyPlan planStandby(Plan.Head head, ChangeStandbyWorkflow.Input input)
       throws BackstayException {

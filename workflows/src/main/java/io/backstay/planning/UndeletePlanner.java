@@ -18,7 +18,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Determines which servers can recover a cleared volume. */
-record UndeletePlanner(ActivityRpcClient calls) {
+final class UndeletePlanner {
+  private final ActivityRpcClient calls;
+
+  UndeletePlanner(ActivityRpcClient calls) {
+    this.calls = calls;
+  }
+
   UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws BackstayException {
     CatalogView view = calls.catalog();
     ServerQueries asked = new ServerQueries(calls);

@@ -18,7 +18,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Accesses a group's schedules in the catalog, which is the authoritative source (rule S1). */
-public record CatalogScheduleStore(ServerRpc servers) {
+public final class CatalogScheduleStore {
+  private final ServerRpc servers;
+
+  public CatalogScheduleStore(ServerRpc servers) {
+    this.servers = servers;
+  }
+
+  public ServerRpc servers() {
+    return servers;
+  }
+
   /** All schedules by name. */
   public List<ScheduleRecord> all() throws BackstayException, IOException, InterruptedException {
     return list().schedules();

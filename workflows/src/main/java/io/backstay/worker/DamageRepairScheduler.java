@@ -23,8 +23,18 @@ import org.slf4j.LoggerFactory;
 /**
  * Starts a {@link RepairDamageWorkflow} for each damage that a scrub has found recently (rule Q2).
  */
-record DamageRepairScheduler(ServerRpc servers, TemporalRunClient runs, Env env) {
+final class DamageRepairScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(DamageRepairScheduler.class);
+
+  private final ServerRpc servers;
+  private final TemporalRunClient runs;
+  private final Env env;
+
+  DamageRepairScheduler(ServerRpc servers, TemporalRunClient runs, Env env) {
+    this.servers = servers;
+    this.runs = runs;
+    this.env = env;
+  }
 
   void startDue() throws BackstayException, IOException, InterruptedException {
     CatalogView catalog = servers.catalog();

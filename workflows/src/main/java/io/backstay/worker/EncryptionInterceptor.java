@@ -37,13 +37,19 @@ import java.util.function.UnaryOperator;
  * responses (rule N10). This is transparent to the rest of Backstay. Search attributes stay
  * readable, because Temporal searches them.
  */
-record EncryptionInterceptor(PayloadKey key) implements ClientInterceptor {
+final class EncryptionInterceptor implements ClientInterceptor {
   /** Temporal passes these messages to workers in a field of type Any. */
   private static final List<Class<? extends Message>> UPDATES =
       List.of(Request.class, Response.class, Acceptance.class, Rejection.class);
 
   private static final String MESSAGE = "message";
   private static final String STACK_TRACE = "stack_trace";
+
+  private final PayloadKey key;
+
+  EncryptionInterceptor(PayloadKey key) {
+    this.key = key;
+  }
 
   @Override
   public <Q, A> ClientCall<Q, A> interceptCall(

@@ -14,8 +14,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Starts a {@link CloseGapWorkflow} for each gap in the log of a volume (rule H8). */
-record GapBackupScheduler(ServerRpc servers, TemporalRunClient runs) {
+final class GapBackupScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(GapBackupScheduler.class);
+
+  private final ServerRpc servers;
+  private final TemporalRunClient runs;
+
+  GapBackupScheduler(ServerRpc servers, TemporalRunClient runs) {
+    this.servers = servers;
+    this.runs = runs;
+  }
 
   void startDue() throws BackstayException, IOException, InterruptedException {
     CatalogView catalog = servers.catalog();

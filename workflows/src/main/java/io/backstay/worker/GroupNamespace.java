@@ -23,10 +23,8 @@ import org.slf4j.LoggerFactory;
  * The Temporal namespace of a group. The namespace stores the id of the group that owns it. Two
  * groups in one namespace would execute each other's runs and remove each other's schedules (rule
  * F6).
- *
- * @param group id of the group; "" for a group that does not exist yet
  */
-record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) {
+final class GroupNamespace {
   /** The namespace data key that holds the group's id. */
   static final String OWNER = "backstay-group";
 
@@ -37,6 +35,31 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
   static final Duration RETENTION = Duration.ofDays(30);
 
   private static final Logger LOG = LoggerFactory.getLogger(GroupNamespace.class);
+
+  private final WorkflowServiceStubs temporal;
+  private final String name;
+  private final String group;
+
+  /**
+   * @param group id of the group; "" for a group that does not exist yet
+   */
+  GroupNamespace(WorkflowServiceStubs temporal, String name, String group) {
+    this.temporal = temporal;
+    this.name = name;
+    this.group = group;
+  }
+
+  WorkflowServiceStubs temporal() {
+    return temporal;
+  }
+
+  String name() {
+    return name;
+  }
+
+  String group() {
+    return group;
+  }
 
   /**
    * Creates the namespace if it does not exist.

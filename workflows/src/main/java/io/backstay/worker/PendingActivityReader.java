@@ -23,11 +23,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Shows why a run is waiting: activities that failed and will be retried (rule K4). */
-record PendingActivityReader(WorkflowServiceStubs temporal, String namespace) {
+final class PendingActivityReader {
   /** Backstay runs have a few dozen events, so this limit affects only other workflows. */
   private static final int PAGES_MAX = 10;
 
   private static final DataConverter CONVERTER = RunPayloads.converter();
+
+  private final WorkflowServiceStubs temporal;
+  private final String namespace;
+
+  PendingActivityReader(WorkflowServiceStubs temporal, String namespace) {
+    this.temporal = temporal;
+    this.namespace = namespace;
+  }
 
   List<RunDescription.RetryingActivity> read(ExecutionInfo run) {
     List<PendingActivityInfo> failing =

@@ -29,13 +29,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Implements {@link RunControlActivities} with requests to Temporal. */
-record RunControlActivitiesImpl(Env env) implements RunControlActivities {
+final class RunControlActivitiesImpl implements RunControlActivities {
   private static final Logger LOG = LoggerFactory.getLogger(RunControlActivitiesImpl.class);
 
   /** Earlier rounds to check. A few suffice, because each takes over its predecessor's queue. */
   private static final int EARLIER_MAX = 3;
 
   private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(3);
+
+  private final Env env;
+
+  RunControlActivitiesImpl(Env env) {
+    this.env = env;
+  }
 
   @Override
   public TakeoverResult takeOverRound(long startedMillis) {

@@ -18,11 +18,8 @@ import java.util.regex.Pattern;
 /**
  * A command issued by a person or a script. Commands that can change the group are logged, whether
  * or not they succeed (rule N7).
- *
- * @param line the command line without secrets
- * @param arguments the arguments as typed
  */
-public record CommandInvocation(Shell shell, String line, List<String> arguments) {
+public final class CommandInvocation {
   /** Commands that are read-only or that work on files outside the group. */
   private static final Set<String> READ_ONLY_COMMANDS =
       Set.of("status", "check", "doctor", "log", "tool", "manual", "file", "demo");
@@ -42,6 +39,20 @@ public record CommandInvocation(Shell shell, String line, List<String> arguments
       Set.of("-o", "--output", "--dir", "--before-cut", "--after-cut");
 
   private static final Pattern HOOK_OPTION = Pattern.compile("--(before|after)-cut");
+
+  private final Shell shell;
+  private final String line;
+  private final List<String> arguments;
+
+  /**
+   * @param line the command line without secrets
+   * @param arguments the arguments as typed
+   */
+  public CommandInvocation(Shell shell, String line, List<String> arguments) {
+    this.shell = shell;
+    this.line = line;
+    this.arguments = arguments;
+  }
 
   public int run(IntSupplier command) {
     if (!isMutating()) return command.getAsInt();

@@ -8,7 +8,13 @@ import java.io.IOException;
 /**
  * Says how much a run will download before it starts, since a store may charge for it (rule Q7).
  */
-public record DownloadNotice(Shell shell) {
+public final class DownloadNotice {
+  private final Shell shell;
+
+  public DownloadNotice(Shell shell) {
+    this.shell = shell;
+  }
+
   /**
    * Says nothing unless {@code copy} names a bucket.
    *

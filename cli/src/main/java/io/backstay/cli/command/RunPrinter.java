@@ -17,7 +17,12 @@ import io.backstay.workflow.verification.VerifySourceWorkflow;
 import java.io.IOException;
 
 /** Follows runs, shows their progress and prints their results. */
-public record RunPrinter(Shell shell) implements RunAwaiter {
+public final class RunPrinter implements RunAwaiter {
+  private final Shell shell;
+
+  public RunPrinter(Shell shell) {
+    this.shell = shell;
+  }
 
   /** Whether the command waits for the run to finish. */
   public enum WaitMode {

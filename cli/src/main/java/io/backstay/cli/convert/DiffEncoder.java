@@ -15,14 +15,31 @@ import java.nio.channels.FileChannel;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * The format and compression of a new wdiff.
- *
- * @param env used to start the compression threads
- */
-public record DiffEncoder(DiffHeader.Format format, Compression compression, Env env) {
+/** The format and compression of a new wdiff. */
+public final class DiffEncoder {
   /** One buffer for each compression thread, plus one more. */
   private static final int PACKS = 1 + Runtime.getRuntime().availableProcessors();
+
+  private final DiffHeader.Format format;
+  private final Compression compression;
+  private final Env env;
+
+  /**
+   * @param env used to start the compression threads
+   */
+  public DiffEncoder(DiffHeader.Format format, Compression compression, Env env) {
+    this.format = format;
+    this.compression = compression;
+    this.env = env;
+  }
+
+  DiffHeader.Format format() {
+    return format;
+  }
+
+  Compression compression() {
+    return compression;
+  }
 
   interface ContentWriter {
     void writeTo(DiffWriter out) throws IOException, BackstayException;

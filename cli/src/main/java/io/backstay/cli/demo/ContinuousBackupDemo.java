@@ -13,8 +13,18 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** Writes files to a logged volume, deletes them, and restores the second before the deletion. */
-record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFileStore files) {
+final class ContinuousBackupDemo {
   static final String VOLUME = "live";
+
+  private final DemoGroup demo;
+  private final DiskImage disk;
+  private final DemoFileStore files;
+
+  ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFileStore files) {
+    this.demo = demo;
+    this.disk = disk;
+    this.files = files;
+  }
 
   /**
    * The files that were recovered from continuous backup.

@@ -15,10 +15,34 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /** The running group of the demo. All parts of the demo send their commands through it. */
-record DemoGroup(
-    ScratchGroup group, DemoDirectory directory, DemoPrinter demoPrinter, GroupClient client) {
+final class DemoGroup {
   static final String PRIMARY = "a0";
   static final String REPLICA = "a1";
+
+  private final ScratchGroup group;
+  private final DemoDirectory directory;
+  private final DemoPrinter demoPrinter;
+  private final GroupClient client;
+
+  DemoGroup(
+      ScratchGroup group, DemoDirectory directory, DemoPrinter demoPrinter, GroupClient client) {
+    this.group = group;
+    this.directory = directory;
+    this.demoPrinter = demoPrinter;
+    this.client = client;
+  }
+
+  ScratchGroup group() {
+    return group;
+  }
+
+  DemoPrinter demoPrinter() {
+    return demoPrinter;
+  }
+
+  GroupClient client() {
+    return client;
+  }
 
   Env env() {
     return group.env();

@@ -24,10 +24,20 @@ import java.util.OptionalLong;
 /**
  * A raw disk image that is read in chunks. Holes are skipped, so a thin image may be very large.
  */
-record DiskImage(Path path) {
+final class DiskImage {
   static final int CHUNK_BYTES = 1 << 20;
 
   private static final int QCOW2_MAGIC = 0x514649fb;
+
+  private final Path path;
+
+  DiskImage(Path path) {
+    this.path = path;
+  }
+
+  Path path() {
+    return path;
+  }
 
   interface ChunkConsumer {
     /** The buffer is valid only during the call. */

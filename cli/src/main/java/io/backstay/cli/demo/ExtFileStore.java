@@ -13,14 +13,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/**
- * Stores files in an ext2, ext3 or ext4 file system with {@code debugfs}.
- *
- * @param scratch a directory on this host for temporary files
- * @param directory the name of a new directory in the file system's root
- */
-record ExtFileStore(ProgramRunner programRunner, Path scratch, String directory)
-    implements DemoFileStore {
+/** Stores files in an ext2, ext3 or ext4 file system with {@code debugfs}. */
+final class ExtFileStore implements DemoFileStore {
   static final List<String> PROGRAMS = List.of("mke2fs", "debugfs", "e2fsck");
 
   // Byte offsets in the image, from the kernel's Documentation/filesystems/ext4/super.rst.
@@ -28,6 +22,20 @@ record ExtFileStore(ProgramRunner programRunner, Path scratch, String directory)
   private static final int FREE_INODES = 1024 + 0x10;
   private static final int LOG_BLOCK_SIZE = 1024 + 0x18;
   private static final int MAGIC = 1024 + 0x38;
+
+  private final ProgramRunner programRunner;
+  private final Path scratch;
+  private final String directory;
+
+  /**
+   * @param scratch a directory on this host for temporary files
+   * @param directory the name of a new directory in the file system's root
+   */
+  ExtFileStore(ProgramRunner programRunner, Path scratch, String directory) {
+    this.programRunner = programRunner;
+    this.scratch = scratch;
+    this.directory = directory;
+  }
 
   void format(DiskImage image) throws IOException, InterruptedException {
     programRunner.run("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", image.path().toString());

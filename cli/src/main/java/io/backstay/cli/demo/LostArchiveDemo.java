@@ -6,11 +6,22 @@ import java.io.IOException;
 
 /**
  * Destroys the primary archive, rebuilds it from the replica, and restores both volumes from it.
- *
- * @param logged the current contents of the logged volume
- * @param plain the contents of the plain volume
  */
-record LostArchiveDemo(DemoGroup demo, DiskImage logged, DiskImage plain) {
+final class LostArchiveDemo {
+  private final DemoGroup demo;
+  private final DiskImage logged;
+  private final DiskImage plain;
+
+  /**
+   * @param logged the current contents of the logged volume
+   * @param plain the contents of the plain volume
+   */
+  LostArchiveDemo(DemoGroup demo, DiskImage logged, DiskImage plain) {
+    this.demo = demo;
+    this.logged = logged;
+    this.plain = plain;
+  }
+
   /**
    * The recovery of a lost archive.
    *

@@ -16,7 +16,10 @@ import java.util.zip.ZipOutputStream;
  * Stores files as a ZIP file in the last {@link #SPACE_BYTES} bytes of an image. This needs no
  * programs, and works whatever the rest of the image contains.
  */
-record ZipFileStore() implements DemoFileStore {
+final class ZipFileStore implements DemoFileStore {
+
+  ZipFileStore() {}
+
   @Override
   public String location() {
     return "a ZIP file at the end of the disk";

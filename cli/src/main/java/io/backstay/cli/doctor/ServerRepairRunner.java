@@ -21,12 +21,18 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/**
- * Performs the steps that restart servers.
- *
- * @param lossConfirmed whether the operator agreed to continue without missing files
- */
-record ServerRepairRunner(Shell shell, boolean lossConfirmed) {
+/** Performs the steps that restart servers. */
+final class ServerRepairRunner {
+  private final Shell shell;
+  private final boolean lossConfirmed;
+
+  /**
+   * @param lossConfirmed whether the operator agreed to continue without missing files
+   */
+  ServerRepairRunner(Shell shell, boolean lossConfirmed) {
+    this.shell = shell;
+    this.lossConfirmed = lossConfirmed;
+  }
 
   /**
    * The steps, in order. Asks for confirmation before a server is started without its files. 'up'

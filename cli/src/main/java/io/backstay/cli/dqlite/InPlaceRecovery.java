@@ -17,7 +17,12 @@ import java.util.Optional;
  * {@code dqlite recover --in-place}: starts {@link RecoverDqliteWorkflow}, and answers its approval
  * request. If the command is interrupted, run it again to resume.
  */
-public record InPlaceRecovery(Shell shell) {
+public final class InPlaceRecovery {
+  private final Shell shell;
+
+  public InPlaceRecovery(Shell shell) {
+    this.shell = shell;
+  }
 
   int run(String cluster, List<String> nodes, boolean agreed)
       throws BackstayException, IOException, InterruptedException {

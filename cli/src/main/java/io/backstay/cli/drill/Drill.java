@@ -21,11 +21,21 @@ import java.util.function.Consumer;
  * with {@code recover run}. Finally, every byte at each archive is compared with the data that the
  * client wrote.
  */
-record Drill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
+final class Drill {
   /** Must match the volume name in the file paths of {@link DrillKind}. */
   static final String VOLUME = "drill";
 
   static final int WRITES = 200;
+
+  private final ScratchGroup group;
+  private final long sizeBytes;
+  private final Consumer<String> onProgress;
+
+  Drill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
+    this.group = group;
+    this.sizeBytes = sizeBytes;
+    this.onProgress = onProgress;
+  }
 
   /**
    * The result (docs/reference/schemas/drill.json).

@@ -14,13 +14,24 @@ import java.util.function.Consumer;
 /**
  * Kills the leader of a catalog with three nodes while a client is writing. Nothing is repaired: a
  * snapshot and a restore must work with the two remaining nodes.
- *
- * @param group the first host, where all commands are typed
  */
-record LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
+final class LeaderDrill {
   static final String KIND = "leader-lost";
 
   private static final String FINDING = Problem.Kind.NODE_UNREACHABLE.externalName();
+
+  private final ScratchGroup group;
+  private final long sizeBytes;
+  private final Consumer<String> onProgress;
+
+  /**
+   * @param group the first host, where all commands are typed
+   */
+  LeaderDrill(ScratchGroup group, long sizeBytes, Consumer<String> onProgress) {
+    this.group = group;
+    this.sizeBytes = sizeBytes;
+    this.onProgress = onProgress;
+  }
 
   Drill.Result run(String release) throws IOException, InterruptedException, BackstayException {
     ThreeHostGroup hosts = ThreeHostGroup.start(group, onProgress);

@@ -24,7 +24,19 @@ import java.util.Optional;
  * A restore in which the command itself writes the file, and there is no run: on an operator's own
  * machine (rule W12), or on any host while Temporal is not available (rule C18).
  */
-record LocalRestore(Shell shell, LocatedPoint point, String host, Path path) {
+final class LocalRestore {
+  private final Shell shell;
+  private final LocatedPoint point;
+  private final String host;
+  private final Path path;
+
+  LocalRestore(Shell shell, LocatedPoint point, String host, Path path) {
+    this.shell = shell;
+    this.point = point;
+    this.host = host;
+    this.path = path;
+  }
+
   RestorePreview preview() throws IOException {
     ChosenPoint chosen = point.chosen();
     boolean exists = Files.isRegularFile(path);

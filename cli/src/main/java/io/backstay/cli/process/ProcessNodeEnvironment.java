@@ -19,7 +19,14 @@ import java.time.Duration;
 import java.util.Optional;
 
 /** Gives a catalog node its process's connections, and the facts about its host. */
-record ProcessNodeEnvironment(ServerConfig config, ServerProcess process) implements NodeContext {
+final class ProcessNodeEnvironment implements NodeContext {
+  private final ServerConfig config;
+  private final ServerProcess process;
+
+  ProcessNodeEnvironment(ServerConfig config, ServerProcess process) {
+    this.config = config;
+    this.process = process;
+  }
 
   @Override
   public Membership membership() {

@@ -15,15 +15,24 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
-/**
- * Backs up, verifies and restores a volume.
- *
- * @param restores a directory that restores can write to without a grant
- */
-record PlainVolumeWorkload(TrainingGroup group, Path source, Path restores) {
+/** Backs up, verifies and restores a volume. */
+final class PlainVolumeWorkload {
   static final String NAME = "plain";
   private static final int MIB = 1 << 20;
   private static final int SIZE_MIB = 4;
+
+  private final TrainingGroup group;
+  private final Path source;
+  private final Path restores;
+
+  /**
+   * @param restores a directory that restores can write to without a grant
+   */
+  PlainVolumeWorkload(TrainingGroup group, Path source, Path restores) {
+    this.group = group;
+    this.source = source;
+    this.restores = restores;
+  }
 
   void run() throws IOException, InterruptedException, BackstayException {
     fill();

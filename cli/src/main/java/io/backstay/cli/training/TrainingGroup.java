@@ -19,12 +19,22 @@ import java.util.List;
 import java.util.Optional;
 
 /** The servers used in the training run. Commands go to them directly, without workflows. */
-record TrainingGroup(GroupFile group, ServerRpc servers, Env env) {
+final class TrainingGroup {
   private static final String RUN = "training";
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final int POLLS_MAX = 600;
   private static final Duration CALL_INTERVAL = Duration.ofMillis(20);
   private static final int CALLS_MAX = 1500;
+
+  private final GroupFile group;
+  private final ServerRpc servers;
+  private final Env env;
+
+  TrainingGroup(GroupFile group, ServerRpc servers, Env env) {
+    this.group = group;
+    this.servers = servers;
+    this.env = env;
+  }
 
   /** Waits for all servers, and adds them to the catalog. */
   void registerServers() throws IOException, InterruptedException, BackstayException {

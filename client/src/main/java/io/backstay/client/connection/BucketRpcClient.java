@@ -10,7 +10,13 @@ import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 
 /** Reaches a bucket through an archive, since only archives have its credentials. */
-public record BucketRpcClient(ServerRpc servers) {
+public final class BucketRpcClient {
+  private final ServerRpc servers;
+
+  public BucketRpcClient(ServerRpc servers) {
+    this.servers = servers;
+  }
+
   /** Asks all archives about their buckets, with their copies of one volume or of all. */
   public BucketResolver resolver(Command.ListVolumes which)
       throws IOException, InterruptedException {

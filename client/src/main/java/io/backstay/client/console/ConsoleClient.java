@@ -34,7 +34,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Issues, lists and revokes the passes for the web console and the HTTP API (rule W2). */
-public record ConsoleClient(ClientConnection connection) {
+public final class ConsoleClient {
+  private final ClientConnection connection;
+
+  public ConsoleClient(ClientConnection connection) {
+    this.connection = connection;
+  }
+
   /**
    * @param volumes names separated by commas; {@code *} matches any characters
    * @param lifetime each right ends after this time or at its own limit, whichever comes first

@@ -53,20 +53,33 @@ import java.util.function.Consumer;
  * <p>All runs of one action and volume have the same workflow id, such as {@code
  * console/vol0/backup}. Temporal knows when the latest of them started, so the limit holds across
  * workers, gateways and restarts. Runs from schedules and the command line do not count.
- *
- * @param host the worker's host
- * @param log receives an entry for each run that has started. Refusals are not logged, because
- *     repeating them could push the real entries out of the log
  */
-public record ConsoleRunStarter(
-    ClientConnection connection,
-    SignatureVerifier signatureVerifier,
-    String host,
-    Consumer<AuditEntry> log) {
+public final class ConsoleRunStarter {
   public static final Duration START_INTERVAL_MIN = Duration.ofMinutes(10);
 
   private static final DateTimeFormatter MOMENT =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
+
+  private final ClientConnection connection;
+  private final SignatureVerifier signatureVerifier;
+  private final String host;
+  private final Consumer<AuditEntry> log;
+
+  /**
+   * @param host the worker's host
+   * @param log receives an entry for each run that has started. Refusals are not logged, because
+   *     repeating them could push the real entries out of the log
+   */
+  public ConsoleRunStarter(
+      ClientConnection connection,
+      SignatureVerifier signatureVerifier,
+      String host,
+      Consumer<AuditEntry> log) {
+    this.connection = connection;
+    this.signatureVerifier = signatureVerifier;
+    this.host = host;
+    this.log = log;
+  }
 
   StartedRun start(Command.StartRun request)
       throws BackstayException, IOException, InterruptedException {

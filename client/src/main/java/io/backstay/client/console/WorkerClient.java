@@ -23,7 +23,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * Reads and starts runs through a worker, for a gateway (rules W10, W11). All methods refuse with
  * {@code unreachable} if no worker answers.
  */
-public record WorkerClient(ClientConnection connection) {
+public final class WorkerClient {
   /** A worker that takes longer to describe itself is skipped. */
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
@@ -31,6 +31,12 @@ public record WorkerClient(ClientConnection connection) {
 
   /** Longer than a worker waits for Temporal and for the status of a run together. */
   private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(15);
+
+  private final ClientConnection connection;
+
+  public WorkerClient(ClientConnection connection) {
+    this.connection = connection;
+  }
 
   /** While Temporal is unreachable, lists the operations known to the servers instead. */
   public PartialResult<List<RunClient.RunSummary>> listRuns(Command.ListRuns which)

@@ -32,10 +32,18 @@ import java.util.stream.Stream;
  * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any
  * machine with an operator's key (rule V13).
  */
-public record VmClient(ClientConnection connection, StatusClient status) {
+public final class VmClient {
   /** Explains an empty list. */
   public static final String NONE =
       "no storage server sees a virtual machine. The server must run on the hypervisor, as root or as the owner of the VMs, and needs virsh";
+
+  private final ClientConnection connection;
+  private final StatusClient status;
+
+  public VmClient(ClientConnection connection, StatusClient status) {
+    this.connection = connection;
+    this.status = status;
+  }
 
   /** What a VM's host says about it. */
   public enum State {

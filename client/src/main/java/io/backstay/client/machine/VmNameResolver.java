@@ -28,15 +28,25 @@ import java.util.stream.Collectors;
  * Finds a virtual machine's volumes by the name that an operator knows, even if its host is lost.
  * The names of the volumes alone do not identify a VM: it may have been renamed, and several names
  * map to the same prefix.
- *
- * @param lost a host whose archives are not asked
  */
-record VmNameResolver(
-    ClientConnection connection, GroupVmInventory inventory, Optional<String> lost) {
+final class VmNameResolver {
   /** libvirt writes the name first. */
   private static final int PREFIX_BYTES = 4096;
 
   private static final Pattern NAME = Pattern.compile("<name>([^<]*)</name>");
+
+  private final ClientConnection connection;
+  private final GroupVmInventory inventory;
+  private final Optional<String> lost;
+
+  /**
+   * @param lost a host whose archives are not asked
+   */
+  VmNameResolver(ClientConnection connection, GroupVmInventory inventory, Optional<String> lost) {
+    this.connection = connection;
+    this.inventory = inventory;
+    this.lost = lost;
+  }
 
   /**
    * By UUID, by the name on its host, or else by the name in its newest backup.

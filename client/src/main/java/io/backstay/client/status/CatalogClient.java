@@ -14,7 +14,12 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** The catalog's nodes. Works without a leader, as long as some copy of the catalog names them. */
-public record CatalogClient(ClientConnection connection) {
+public final class CatalogClient {
+  private final ClientConnection connection;
+
+  public CatalogClient(ClientConnection connection) {
+    this.connection = connection;
+  }
 
   /** Asks all nodes in parallel, and waits at most a few seconds. */
   public CatalogStatus status() throws IOException, InterruptedException {

@@ -24,16 +24,30 @@ import java.util.TreeSet;
 /**
  * Derives the group's problems from the responses to a {@link StatusCollector}. All commands and
  * notifications use this class (rule P8).
- *
- * @param servers the status report; only its servers are used
- * @param storageQuery asks a storage for details
  */
-record SurveyDiagnoser(
-    KnownHosts hosts,
-    StatusReport servers,
-    VolumeReplies replies,
-    VolumeEvidence.StorageQuery storageQuery,
-    ParallelCaller parallelCaller) {
+final class SurveyDiagnoser {
+  private final KnownHosts hosts;
+  private final StatusReport servers;
+  private final VolumeReplies replies;
+  private final VolumeEvidence.StorageQuery storageQuery;
+  private final ParallelCaller parallelCaller;
+
+  /**
+   * @param servers the status report; only its servers are used
+   * @param storageQuery asks a storage for details
+   */
+  SurveyDiagnoser(
+      KnownHosts hosts,
+      StatusReport servers,
+      VolumeReplies replies,
+      VolumeEvidence.StorageQuery storageQuery,
+      ParallelCaller parallelCaller) {
+    this.hosts = hosts;
+    this.servers = servers;
+    this.replies = replies;
+    this.storageQuery = storageQuery;
+    this.parallelCaller = parallelCaller;
+  }
 
   /** Makes calls in parallel, and waits at most a few seconds. */
   interface ParallelCaller {

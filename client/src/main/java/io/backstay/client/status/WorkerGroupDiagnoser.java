@@ -12,13 +12,21 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
-/**
- * Diagnoses the group for a worker. Like an operator's machine, it sees no processes or files.
- *
- * @param group the id of the group
- */
-public record WorkerGroupDiagnoser(String group, ServerRpc servers, Env env)
-    implements GroupDiagnoser {
+/** Diagnoses the group for a worker. Like an operator's machine, it sees no processes or files. */
+public final class WorkerGroupDiagnoser implements GroupDiagnoser {
+  private final String group;
+  private final ServerRpc servers;
+  private final Env env;
+
+  /**
+   * @param group the id of the group
+   */
+  public WorkerGroupDiagnoser(String group, ServerRpc servers, Env env) {
+    this.group = group;
+    this.servers = servers;
+    this.env = env;
+  }
+
   @Override
   public List<Problem> diagnose() throws IOException, InterruptedException {
     ServerRecord catalog = servers.catalog().membership().firstHostNode().orElseThrow();

@@ -22,7 +22,15 @@ import java.util.Map;
 import java.util.Set;
 
 /** Adds a volume back to the catalog, using the records that other servers still have. */
-record VolumeAdopter(ServerRpc servers, String volume) {
+final class VolumeAdopter {
+  private final ServerRpc servers;
+  private final String volume;
+
+  VolumeAdopter(ServerRpc servers, String volume) {
+    this.servers = servers;
+    this.volume = volume;
+  }
+
   VolumeClient.AdoptResult adopt() throws BackstayException, IOException, InterruptedException {
     List<String> all = FanOutResult.serverNames(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     // Ignore unreachable servers: the others may have the same record or a newer one.

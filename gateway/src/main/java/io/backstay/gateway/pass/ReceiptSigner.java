@@ -21,9 +21,15 @@ import java.util.Optional;
  * example in a browser's history, cannot create its receipt. Every gateway can verify a receipt
  * without a shared secret, because the catalog lists the keys of all gateways.
  */
-record ReceiptSigner(KeyPair keyPair) {
+final class ReceiptSigner {
   /** Separates these signatures from those that TLS makes with the same key. */
   private static final String PURPOSE = "backstay console receipt 1\n";
+
+  private final KeyPair keyPair;
+
+  ReceiptSigner(KeyPair keyPair) {
+    this.keyPair = keyPair;
+  }
 
   ExchangeReceipt sign(SignedContent token) {
     try {

@@ -12,12 +12,22 @@ import java.util.Set;
 /**
  * Does not wait for servers that were silent in the latest survey, so that a request moves on to
  * another archive at once.
- *
- * @param cachedCatalog the last known records, if the catalog is silent
  */
-record FailFastServerRpc(
-    ServerRpc servers, Optional<CatalogView> cachedCatalog, Set<String> unreachable)
-    implements ServerRpc {
+final class FailFastServerRpc implements ServerRpc {
+  private final ServerRpc servers;
+  private final Optional<CatalogView> cachedCatalog;
+  private final Set<String> unreachable;
+
+  /**
+   * @param cachedCatalog the last known records, if the catalog is silent
+   */
+  FailFastServerRpc(
+      ServerRpc servers, Optional<CatalogView> cachedCatalog, Set<String> unreachable) {
+    this.servers = servers;
+    this.cachedCatalog = cachedCatalog;
+    this.unreachable = unreachable;
+  }
+
   @Override
   public Reply call(String server, Command command) throws IOException, InterruptedException {
     if (unreachable.contains(server))

@@ -21,8 +21,20 @@ import java.util.List;
 import java.util.Optional;
 
 /** The attached volumes of all storage servers that a group has on this host. */
-public record AttachmentRegistry(
-    GroupLayout layout, GroupFile group, ProgramRunner programRunner, Env env) {
+public final class AttachmentRegistry {
+  private final GroupLayout layout;
+  private final GroupFile group;
+  private final ProgramRunner programRunner;
+  private final Env env;
+
+  public AttachmentRegistry(
+      GroupLayout layout, GroupFile group, ProgramRunner programRunner, Env env) {
+    this.layout = layout;
+    this.group = group;
+    this.programRunner = programRunner;
+    this.env = env;
+  }
+
   /**
    * A volume's attachment, whether or not it exists yet.
    *

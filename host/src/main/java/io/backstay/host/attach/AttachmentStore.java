@@ -16,11 +16,18 @@ import java.util.Optional;
 /**
  * The attachments of one storage server, in one file each. They are kept only in the server's own
  * directory, so that no other host can make it mount anything.
- *
- * @param server the server's directory
  */
-record AttachmentStore(Path server) {
+final class AttachmentStore {
   private static final String SUFFIX = ".json";
+
+  private final Path server;
+
+  /**
+   * @param server the server's directory
+   */
+  AttachmentStore(Path server) {
+    this.server = server;
+  }
 
   /** Distinguishes this server's devices from those of other servers on the host. */
   String ownerId() {

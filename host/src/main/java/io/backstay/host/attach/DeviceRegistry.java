@@ -22,10 +22,8 @@ import java.util.Optional;
 /**
  * Finds, names and removes one storage server's devices. All state is in the kernel and in /run, so
  * the server and commands can both use this class, and either may be killed at any time.
- *
- * @param owner see {@link AttachmentStore#ownerId}
  */
-record DeviceRegistry(String owner, ProgramRunner programRunner) {
+final class DeviceRegistry {
   static final Path RUNTIME = Path.of("/run/backstay");
 
   /** One file of udev properties for each disk, with either its volume or a tombstone. */
@@ -43,6 +41,21 @@ record DeviceRegistry(String owner, ProgramRunner programRunner) {
       LABEL="backstay_end"
       """
           .formatted(PROPERTIES);
+
+  private final String owner;
+  private final ProgramRunner programRunner;
+
+  /**
+   * @param owner see {@link AttachmentStore#ownerId}
+   */
+  DeviceRegistry(String owner, ProgramRunner programRunner) {
+    this.owner = owner;
+    this.programRunner = programRunner;
+  }
+
+  String owner() {
+    return owner;
+  }
 
   /**
    * The driver for new devices.

@@ -25,10 +25,16 @@ import java.util.stream.Stream;
  * as a file, and a loop device turns the file into a disk. The daemon outlives the storage server,
  * and reconnects by itself when it next has a request.
  */
-record FuseDriver(ProgramRunner programRunner) implements DeviceDriver {
+final class FuseDriver implements DeviceDriver {
   private static final String DAEMON = "qemu-storage-daemon";
   private static final Path DIRECTORY = DeviceRegistry.RUNTIME.resolve("fuse");
   private static final int MONITOR_LINES_MAX = 100;
+
+  private final ProgramRunner programRunner;
+
+  FuseDriver(ProgramRunner programRunner) {
+    this.programRunner = programRunner;
+  }
 
   /** What this host lacks for the fallback. */
   List<String> missingPrerequisites() {

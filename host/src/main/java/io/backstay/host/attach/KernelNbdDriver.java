@@ -13,12 +13,18 @@ import java.time.Duration;
  * Connects the kernel's NBD driver directly to the storage server (rule AT2). The kernel holds the
  * requests while it has no connection, but it never reconnects by itself.
  */
-record KernelNbdDriver(NbdNetlink netlink) implements DeviceDriver {
+final class KernelNbdDriver implements DeviceDriver {
   /**
    * Requests that were in flight when a connection failed are sent again only when this timer
    * expires. The kernel's default is 30 seconds. On a working connection, it just logs a line.
    */
   private static final Duration RESEND_AFTER = Duration.ofSeconds(2);
+
+  private final NbdNetlink netlink;
+
+  KernelNbdDriver(NbdNetlink netlink) {
+    this.netlink = netlink;
+  }
 
   @Override
   public KernelDisk create(BackendId id, Path socket) throws IOException {

@@ -17,7 +17,19 @@ import java.util.Optional;
  * Mounts attached volumes: through systemd if the package starts this group at boot, and otherwise
  * with mount(8).
  */
-record MountService(Optional<SystemdUnitInstaller> units, ProgramRunner programRunner) {
+final class MountService {
+  private final Optional<SystemdUnitInstaller> units;
+  private final ProgramRunner programRunner;
+
+  MountService(Optional<SystemdUnitInstaller> units, ProgramRunner programRunner) {
+    this.units = units;
+    this.programRunner = programRunner;
+  }
+
+  Optional<SystemdUnitInstaller> units() {
+    return units;
+  }
+
   /**
    * @param server the storage server's directory
    */

@@ -26,7 +26,7 @@ import java.util.Optional;
  *
  * <p>The mount does not require backstay.service, so restarting that leaves it mounted.
  */
-record SystemdUnitInstaller(ProgramRunner programRunner) {
+final class SystemdUnitInstaller {
   private static final String SERVICE = "backstay.service";
   private static final Path DIRECTORY = Path.of("/etc/systemd/system");
   private static final Path WANTS = DIRECTORY.resolve(SERVICE + ".wants");
@@ -56,6 +56,12 @@ record SystemdUnitInstaller(ProgramRunner programRunner) {
       Where=%s
       Options=%s
       """;
+
+  private final ProgramRunner programRunner;
+
+  SystemdUnitInstaller(ProgramRunner programRunner) {
+    this.programRunner = programRunner;
+  }
 
   /** Returns empty unless this is the group that the package's backstay.service starts. */
   static Optional<SystemdUnitInstaller> of(GroupLayout layout, ProgramRunner programRunner) {

@@ -18,11 +18,17 @@ import java.util.List;
  * The settings of the group's buckets on the first host, one JSON file each. They contain secrets,
  * so they are among the operator's files. That also puts them into the recovery kit.
  */
-public record BucketSettingsStore(GroupLayout layout) {
+public final class BucketSettingsStore {
   /** {@link GroupLayout#bucketsDirectory} as a kit names it. */
   private static final String DIRECTORY = "operator/buckets/";
 
   private static final String SUFFIX = ".json";
+
+  private final GroupLayout layout;
+
+  public BucketSettingsStore(GroupLayout layout) {
+    this.layout = layout;
+  }
 
   public boolean hasBuckets() {
     return Files.isDirectory(directory());

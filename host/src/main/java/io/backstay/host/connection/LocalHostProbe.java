@@ -29,7 +29,15 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /** Collects facts about this host from /proc and the group's directory. */
-public record LocalHostProbe(GroupLayout layout, GroupFile group) implements HostProbe {
+public final class LocalHostProbe implements HostProbe {
+  private final GroupLayout layout;
+  private final GroupFile group;
+
+  public LocalHostProbe(GroupLayout layout, GroupFile group) {
+    this.layout = layout;
+    this.group = group;
+  }
+
   @Override
   public HostProfile host() {
     GroupFile.TemporalEndpoint place = group.temporal();

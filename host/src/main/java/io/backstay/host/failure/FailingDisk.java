@@ -18,12 +18,21 @@ import java.util.function.Predicate;
 /**
  * Simulates a failed disk for the directory of a server (rule P18). During the failure, every
  * method that declares IOException throws it, both on the directory and on files opened in it.
- *
- * @param directory only files under this directory fail
  */
-public record FailingDisk(Path directory, BooleanSupplier fails) {
+public final class FailingDisk {
   private static final List<Class<?>> WRAPPED =
       List.of(Directory.class, BlockDevice.class, AppendFile.class);
+
+  private final Path directory;
+  private final BooleanSupplier fails;
+
+  /**
+   * @param directory only files under this directory fail
+   */
+  public FailingDisk(Path directory, BooleanSupplier fails) {
+    this.directory = directory;
+    this.fails = fails;
+  }
 
   private interface Invocation {
     Object invoke(Method method, Object[] arguments) throws Throwable;

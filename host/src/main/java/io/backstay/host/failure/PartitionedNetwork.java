@@ -13,12 +13,22 @@ import java.util.function.Predicate;
 /**
  * A network in which some servers are temporarily unreachable (rule P18). Only one side needs to
  * close the connections.
- *
- * @param isBlocked whether connections to a server are currently blocked
- * @param open the open connections, which may have to be closed
  */
-record PartitionedNetwork(Network network, Predicate<String> isBlocked, Set<Channel> open)
-    implements Network {
+final class PartitionedNetwork implements Network {
+  private final Network network;
+  private final Predicate<String> isBlocked;
+  private final Set<Channel> open;
+
+  /**
+   * @param isBlocked whether connections to a server are currently blocked
+   * @param open the open connections, which may have to be closed
+   */
+  PartitionedNetwork(Network network, Predicate<String> isBlocked, Set<Channel> open) {
+    this.network = network;
+    this.isBlocked = isBlocked;
+    this.open = open;
+  }
+
   PartitionedNetwork(Network network, Predicate<String> isBlocked) {
     this(
         network,

@@ -18,11 +18,21 @@ import java.util.List;
  * The simulated failures of a group (rule P18), one file each. Commands write the files, and each
  * server reads the ones that apply to it.
  */
-public record SimulatedFailureStore(Path directory) {
+public final class SimulatedFailureStore {
   /** Interval at which servers read the files. */
   public static final Duration POLL_INTERVAL = Duration.ofMillis(200);
 
   private static final String SUFFIX = ".json";
+
+  private final Path directory;
+
+  public SimulatedFailureStore(Path directory) {
+    this.directory = directory;
+  }
+
+  public Path directory() {
+    return directory;
+  }
 
   /** The failures that have not ended yet. */
   public List<SimulatedFailure> activeAt(Instant now) throws IOException {

@@ -26,11 +26,20 @@ import org.slf4j.LoggerFactory;
 /**
  * The copies of the catalog's records on this host. Each server has one, and so does the operator
  * (rule K1).
- *
- * @param group id of the group, because a directory may contain another group's files
  */
-public record CatalogCopyFinder(GroupLayout layout, String group) {
+public final class CatalogCopyFinder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogCopyFinder.class);
+
+  private final GroupLayout layout;
+  private final String group;
+
+  /**
+   * @param group id of the group, because a directory may contain another group's files
+   */
+  public CatalogCopyFinder(GroupLayout layout, String group) {
+    this.layout = layout;
+    this.group = group;
+  }
 
   /** A copy that can be read. */
   public record StoredCopy(Path file, CatalogCopy copy) {

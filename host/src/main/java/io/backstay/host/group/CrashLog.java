@@ -19,7 +19,13 @@ import java.util.Optional;
  * writes the files. All servers can read them, whichever user they run as, and report the crashes
  * to other hosts.
  */
-public record CrashLog(GroupLayout layout) {
+public final class CrashLog {
+  private final GroupLayout layout;
+
+  public CrashLog(GroupLayout layout) {
+    this.layout = layout;
+  }
+
   public void add(CrashSeries crash) throws IOException {
     Files.createDirectories(layout.crashesDirectory());
     Files.setPosixFilePermissions(

@@ -23,10 +23,8 @@ import java.util.TreeSet;
 /**
  * Records who ran which command on this host (rule N7), as one JSON line per command. Any server on
  * this host can serve the log to other hosts.
- *
- * @param file receives new commands; {@link #newest} also reads the host's other command logs
  */
-public record FileAuditLog(GroupLayout layout, Path file) implements AuditLog {
+public final class FileAuditLog implements AuditLog {
   /** Maximum number of commands in one reply. */
   public static final int SHOWN_MAX = 1000;
 
@@ -34,6 +32,21 @@ public record FileAuditLog(GroupLayout layout, Path file) implements AuditLog {
   static final long BYTES_MAX = 4L << 20;
 
   private static final String SERVER_LOG = ".commands";
+
+  private final GroupLayout layout;
+  private final Path file;
+
+  /**
+   * @param file receives new commands; {@link #newest} also reads the host's other command logs
+   */
+  public FileAuditLog(GroupLayout layout, Path file) {
+    this.layout = layout;
+    this.file = file;
+  }
+
+  Path file() {
+    return file;
+  }
 
   public FileAuditLog(GroupLayout layout) {
     this(layout, layout.logFile("commands"));

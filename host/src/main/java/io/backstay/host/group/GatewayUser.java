@@ -26,12 +26,18 @@ import java.util.List;
  * layout. The gateway's own directory and its log are there too; the group's directory links to
  * them.
  */
-record GatewayUser(GroupLayout layout) {
+final class GatewayUser {
   static final String NAME = "backstay-gateway";
 
   private static final Path HOME = Path.of("/var/lib", NAME);
 
   private static final int COPY_BYTES_MAX = 1 << 20;
+
+  private final GroupLayout layout;
+
+  GatewayUser(GroupLayout layout) {
+    this.layout = layout;
+  }
 
   /** Whether the server is a gateway that runs as this user. */
   boolean runsServer(String server) {

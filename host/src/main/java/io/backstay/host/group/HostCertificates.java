@@ -17,7 +17,15 @@ import java.util.Optional;
  * The certificates of a joined host. If they expired while the host was offline, no server accepts
  * them, and a person must readmit the host (rules N5, N6).
  */
-public record HostCertificates(GroupLayout layout, GroupFile group) {
+public final class HostCertificates {
+  private final GroupLayout layout;
+  private final GroupFile group;
+
+  public HostCertificates(GroupLayout layout, GroupFile group) {
+    this.layout = layout;
+    this.group = group;
+  }
+
   /**
    * Whole days until a server's certificate expires; empty on the first host, which auto-renews.
    */

@@ -8,8 +8,14 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Hosts whose invitation was used with a second key (rule N3). Reinviting clears the flag. */
-public record InvitationMisuseStore(GroupLayout layout) {
+public final class InvitationMisuseStore {
   private static final String SUFFIX = ".misused";
+
+  private final GroupLayout layout;
+
+  public InvitationMisuseStore(GroupLayout layout) {
+    this.layout = layout;
+  }
 
   public void add(String host) throws IOException {
     AtomicFiles.replace(file(host), new byte[0]);

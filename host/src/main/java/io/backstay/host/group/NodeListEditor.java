@@ -16,7 +16,14 @@ import java.nio.file.Path;
 import java.util.function.UnaryOperator;
 
 /** Signs the catalog's list of nodes with the first host's operator key (rule C17). */
-public record NodeListEditor(GroupLayout layout, GroupFile group) {
+public final class NodeListEditor {
+  private final GroupLayout layout;
+  private final GroupFile group;
+
+  public NodeListEditor(GroupLayout layout, GroupFile group) {
+    this.layout = layout;
+    this.group = group;
+  }
 
   /** This host's node, with the keys that its certificates have now. */
   public NodeList.Node localNode() throws IOException {

@@ -16,7 +16,13 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /** The group's operators, as stored on the first host and in the recovery kit (rule N4). */
-public record OperatorStore(GroupLayout layout) {
+public final class OperatorStore {
+  private final GroupLayout layout;
+
+  public OperatorStore(GroupLayout layout) {
+    this.layout = layout;
+  }
+
   private Path file() {
     return layout.operatorDirectory().resolve("operators");
   }

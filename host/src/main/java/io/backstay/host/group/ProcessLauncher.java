@@ -9,20 +9,38 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * Starts other processes of this build, which keep running after their parent exits.
- *
- * @param backstay the command line without arguments
- * @param environment variables that are added to those of this process
- * @param source directory of the launcher, if there is one
- */
-public record ProcessLauncher(
-    List<String> backstay, Map<String, String> environment, Optional<Path> source) {
+/** Starts other processes of this build, which keep running after their parent exits. */
+public final class ProcessLauncher {
   private static final File NOTHING = new File("/dev/null");
 
-  public ProcessLauncher {
+  private final List<String> backstay;
+  private final Map<String, String> environment;
+  private final Optional<Path> source;
+
+  /**
+   * @param backstay the command line without arguments
+   * @param environment variables that are added to those of this process
+   * @param source directory of the launcher, if there is one
+   */
+  public ProcessLauncher(
+      List<String> backstay, Map<String, String> environment, Optional<Path> source) {
     backstay = List.copyOf(backstay);
     environment = Map.copyOf(environment);
+    this.backstay = backstay;
+    this.environment = environment;
+    this.source = source;
+  }
+
+  public List<String> backstay() {
+    return backstay;
+  }
+
+  public Map<String, String> environment() {
+    return environment;
+  }
+
+  Optional<Path> source() {
+    return source;
   }
 
   /** Uses the launcher that started this process or, failing that, the same JVM and class path. */

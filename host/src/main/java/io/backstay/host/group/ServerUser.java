@@ -32,10 +32,8 @@ import java.util.stream.Stream;
  * those directories. Everything else in the group's directory belongs to root.
  *
  * <p>Gateways have a user of their own: see {@link GatewayUser}.
- *
- * @param servers names of the servers that do not run as root; empty if there are none
  */
-public record ServerUser(GroupLayout layout, GroupFile group, Set<String> servers) {
+public final class ServerUser {
   public static final String NAME = "backstay";
   private static final String ROOT = "root";
 
@@ -61,6 +59,23 @@ public record ServerUser(GroupLayout layout, GroupFile group, Set<String> server
 
   /** Environment variables to keep: our own, and those that affect file names and times. */
   private static final Pattern INHERITED_VARIABLES = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
+
+  private final GroupLayout layout;
+  private final GroupFile group;
+  private final Set<String> servers;
+
+  /**
+   * @param servers names of the servers that do not run as root; empty if there are none
+   */
+  public ServerUser(GroupLayout layout, GroupFile group, Set<String> servers) {
+    this.layout = layout;
+    this.group = group;
+    this.servers = servers;
+  }
+
+  public GroupFile group() {
+    return group;
+  }
 
   public static ServerUser of(GroupLayout layout, GroupFile group) throws IOException {
     Set<String> servers = new TreeSet<>();

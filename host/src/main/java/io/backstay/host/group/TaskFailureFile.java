@@ -12,8 +12,14 @@ import java.time.Duration;
 import java.util.List;
 
 /** The supervisor accepts no connections, so it reports its failing tasks in a file. */
-public record TaskFailureFile(GroupLayout layout) {
+public final class TaskFailureFile {
   private static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  private final GroupLayout layout;
+
+  public TaskFailureFile(GroupLayout layout) {
+    this.layout = layout;
+  }
 
   /** Keeps the file up to date, on a separate thread so that a hung task is reported too. */
   public void startPublishing(MonitoredEnv time) {

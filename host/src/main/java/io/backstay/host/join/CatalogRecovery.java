@@ -48,7 +48,16 @@ import java.util.stream.Stream;
  * was lost (rule C15). Needs no Temporal. If it is interrupted, repeat it: the files that it
  * replaces are kept, and the state that it chose becomes the operator's copy first.
  */
-public record CatalogRecovery(LocalGroup local, Env env, Consumer<String> onProgress) {
+public final class CatalogRecovery {
+  private final LocalGroup local;
+  private final Env env;
+  private final Consumer<String> onProgress;
+
+  public CatalogRecovery(LocalGroup local, Env env, Consumer<String> onProgress) {
+    this.local = local;
+    this.env = env;
+    this.onProgress = onProgress;
+  }
 
   /**
    * @param lost hosts that do not answer and will not return with their nodes

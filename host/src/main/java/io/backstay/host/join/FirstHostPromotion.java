@@ -31,8 +31,19 @@ import java.util.stream.Collectors;
  * Only the keys move: the catalog keeps its history, and no server of the lost host starts here. If
  * the move is interrupted, repeat it.
  */
-public record FirstHostPromotion(
-    GroupLayout layout, GroupController processes, RecoveryKit kit, Env env) {
+public final class FirstHostPromotion {
+  private final GroupLayout layout;
+  private final GroupController processes;
+  private final RecoveryKit kit;
+  private final Env env;
+
+  public FirstHostPromotion(
+      GroupLayout layout, GroupController processes, RecoveryKit kit, Env env) {
+    this.layout = layout;
+    this.processes = processes;
+    this.kit = kit;
+    this.env = env;
+  }
 
   /** Whether this host has a node, and is not the first host. */
   public static boolean isPossible(GroupLayout layout) throws IOException {

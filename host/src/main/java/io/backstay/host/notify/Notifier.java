@@ -22,10 +22,24 @@ import java.util.stream.Collectors;
  * Sends one notification when a finding appears, and one when it is resolved. A failed notification
  * is retried in the next round (rule P16).
  */
-public record Notifier(
-    GroupLayout layout, String group, NotifySettings settings, Env env, FindingSource source) {
+public final class Notifier {
   /** Long enough to ignore a server that is just restarting. */
   private static final Duration RECHECK_DELAY = Duration.ofSeconds(15);
+
+  private final GroupLayout layout;
+  private final String group;
+  private final NotifySettings settings;
+  private final Env env;
+  private final FindingSource source;
+
+  public Notifier(
+      GroupLayout layout, String group, NotifySettings settings, Env env, FindingSource source) {
+    this.layout = layout;
+    this.group = group;
+    this.settings = settings;
+    this.env = env;
+    this.source = source;
+  }
 
   /** Asks all servers for the current findings. */
   public interface FindingSource {

@@ -24,10 +24,20 @@ import org.slf4j.LoggerFactory;
  * host has the keys or a new address (rules N6, C16), or this host's node was removed (rule C7).
  * Servers and commands find the catalog and Temporal without it.
  */
-record GroupFileUpdater(GroupLayout layout, ProcessStopper stopper, Env env) {
+final class GroupFileUpdater {
 
   static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
   private static final Logger LOG = LoggerFactory.getLogger(GroupFileUpdater.class);
+
+  private final GroupLayout layout;
+  private final ProcessStopper stopper;
+  private final Env env;
+
+  GroupFileUpdater(GroupLayout layout, ProcessStopper stopper, Env env) {
+    this.layout = layout;
+    this.stopper = stopper;
+    this.env = env;
+  }
 
   void poll() throws IOException, InterruptedException {
     try (DirectoryLock change = DirectoryLock.tryAcquire(layout.changeLock()).orElse(null)) {

@@ -11,11 +11,19 @@ import java.util.function.Consumer;
  * Stops processes with SIGTERM and waits for them. Servers are never killed: a storage server that
  * is still busy is reported and left running (rule K8).
  */
-record ProcessStopper(ProcessRegistry processes, Env env) {
+final class ProcessStopper {
   /** Time for a server to bring its operations to a steady state before it exits. */
   static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
+  private final ProcessRegistry processes;
+  private final Env env;
+
+  ProcessStopper(ProcessRegistry processes, Env env) {
+    this.processes = processes;
+    this.env = env;
+  }
 
   /**
    * Stops the processes one after the other, in this order.

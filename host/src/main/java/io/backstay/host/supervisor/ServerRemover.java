@@ -16,7 +16,14 @@ import java.util.function.Consumer;
  * that {@code up} cannot add the server to the catalog again. Then the catalog accepts or refuses
  * the removal, and the server is stopped. Repeating the command completes an interrupted removal.
  */
-record ServerRemover(GroupLayout layout, ProcessStopper stopper) {
+final class ServerRemover {
+  private final GroupLayout layout;
+  private final ProcessStopper stopper;
+
+  ServerRemover(GroupLayout layout, ProcessStopper stopper) {
+    this.layout = layout;
+    this.stopper = stopper;
+  }
 
   List<String> remove(String server, ServerRpc servers, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {

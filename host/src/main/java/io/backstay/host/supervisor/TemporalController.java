@@ -18,14 +18,28 @@ import org.slf4j.LoggerFactory;
  * Runs the group's own Temporal server while this is the active host (rule C12). Each generation
  * starts with an empty database, because an older one would resume runs that have since ended.
  */
-record TemporalController(
-    GroupLayout layout,
-    GroupFile group,
-    ProcessWatchdog keeper,
-    ProcessRegistry processes,
-    Env env) {
+final class TemporalController {
 
   private static final Logger LOG = LoggerFactory.getLogger(TemporalController.class);
+
+  private final GroupLayout layout;
+  private final GroupFile group;
+  private final ProcessWatchdog keeper;
+  private final ProcessRegistry processes;
+  private final Env env;
+
+  TemporalController(
+      GroupLayout layout,
+      GroupFile group,
+      ProcessWatchdog keeper,
+      ProcessRegistry processes,
+      Env env) {
+    this.layout = layout;
+    this.group = group;
+    this.keeper = keeper;
+    this.processes = processes;
+    this.env = env;
+  }
 
   void reconcile() throws IOException, InterruptedException {
     ActiveHostStatus role = ActiveHostStatus.read(layout, group);

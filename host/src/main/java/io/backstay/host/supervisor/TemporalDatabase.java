@@ -27,19 +27,35 @@ import org.slf4j.LoggerFactory;
  * operations in the servers' ledgers. Only the list of earlier runs is lost. The damaged database
  * is kept.
  */
-record TemporalDatabase(
-    GroupLayout layout,
-    ProcessLauncher launch,
-    ServerUser user,
-    GroupFile.TemporalEndpoint endpoint,
-    String binary,
-    Env env) {
+final class TemporalDatabase {
   /** Suffixes that SQLite appends to the database name for its files. */
   private static final List<String> FILE_SUFFIXES = List.of("", "-wal", "-shm", "-journal");
 
   private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Logger LOG = LoggerFactory.getLogger(TemporalDatabase.class);
+
+  private final GroupLayout layout;
+  private final ProcessLauncher launch;
+  private final ServerUser user;
+  private final GroupFile.TemporalEndpoint endpoint;
+  private final String binary;
+  private final Env env;
+
+  TemporalDatabase(
+      GroupLayout layout,
+      ProcessLauncher launch,
+      ServerUser user,
+      GroupFile.TemporalEndpoint endpoint,
+      String binary,
+      Env env) {
+    this.layout = layout;
+    this.launch = launch;
+    this.user = user;
+    this.endpoint = endpoint;
+    this.binary = binary;
+    this.env = env;
+  }
 
   /**
    * Call this while the server is down, after it has exited several times. Test-starts the server

@@ -26,13 +26,24 @@ import org.slf4j.LoggerFactory;
  * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted (rule
  * U13). If its metadata was lost, its existing images are reused.
  */
-record AddVolumeWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    VolumeTrash deleted,
-    BucketRegistry buckets)
-    implements OperationTask<ArchiveVolume, Work.AddVolume> {
+final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(AddVolumeWork.class);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeTrash deleted;
+  private final BucketRegistry buckets;
+
+  AddVolumeWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeTrash deleted,
+      BucketRegistry buckets) {
+    this.context = context;
+    this.store = store;
+    this.deleted = deleted;
+    this.buckets = buckets;
+  }
 
   static boolean isSame(ArchiveVolume before, Work.AddVolume add) {
     return before.signed().isPresent()

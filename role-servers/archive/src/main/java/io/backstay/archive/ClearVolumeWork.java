@@ -25,14 +25,29 @@ import java.util.Optional;
  * Removes a volume and all its points from this archive. The points stay recoverable for a few days
  * (rule U13). If the volume is already quarantined, its points are deleted permanently.
  */
-record ClearVolumeWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points,
-    RemovalValidator validator,
-    VolumeTrash deleted)
-    implements OperationTask<ArchiveVolume, Work.ClearVolume> {
+final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVolume> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+  private final RemovalValidator validator;
+  private final VolumeTrash deleted;
+
+  ClearVolumeWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points,
+      RemovalValidator validator,
+      VolumeTrash deleted) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+    this.validator = validator;
+    this.deleted = deleted;
+  }
+
   @Override
   public ArchiveVolume admit(
       ArchiveVolume before, Command.StartOperation start, Work.ClearVolume clear)

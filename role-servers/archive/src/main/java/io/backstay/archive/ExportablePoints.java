@@ -17,13 +17,22 @@ import java.time.Duration;
 import java.util.List;
 
 /** Gives the exports access to the points of an archive. */
-record ExportablePoints(
-    ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points)
-    implements PointProvider {
+final class ExportablePoints implements PointProvider {
   private static final int RANGE_BYTES = ImageChunk.RANGE_BYTES;
 
   /** The hold does not expire; it is released when the export is closed. */
   private static final Duration HOLD_DURATION = Duration.ofDays(36_500);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final PointResolver points;
+
+  ExportablePoints(
+      ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
+    this.context = context;
+    this.store = store;
+    this.points = points;
+  }
 
   @Override
   public void hold(String volume, long gid, String holder) throws BackstayException, IOException {

@@ -25,9 +25,21 @@ import java.util.List;
 import java.util.Optional;
 
 /** Reads intact blocks so that another archive can repair its damaged copies (rule P19). */
-record HealReadService(
-    VolumeMetadataStore<ArchiveVolume> store, DiffStoreRegistry diffStores, PointResolver points) {
+final class HealReadService {
   private static final Bytes NONE = Bytes.of(new byte[0]);
+
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+
+  HealReadService(
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points) {
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+  }
 
   private interface BlockReader {
     /** Fills the buffer with checksum-verified data, or throws. */

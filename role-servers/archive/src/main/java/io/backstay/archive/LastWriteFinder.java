@@ -19,11 +19,19 @@ import java.util.List;
 import java.util.Optional;
 
 /** Finds the most recently written blocks as of a volume's newest point (rule P3). */
-record LastWriteFinder(DiffStoreRegistry diffStores, PointResolver points) {
+final class LastWriteFinder {
   /** How many diffs to search; the newest ones may contain no writes. */
   private static final int DIFFS_MAX = 64;
 
   private static final int BLOCK_BYTES = LastWritesReply.BLOCK_BYTES;
+
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+
+  LastWriteFinder(DiffStoreRegistry diffStores, PointResolver points) {
+    this.diffStores = diffStores;
+    this.points = points;
+  }
 
   LastWritesReply find(String volume) throws BackstayException, IOException {
     RestorablePoints all = points.restorablePoints(volume);

@@ -39,11 +39,7 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-record PointCommandHandler(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points) {
+final class PointCommandHandler {
   private static final Logger LOG = LoggerFactory.getLogger(PointCommandHandler.class);
 
   /** Longer than any operation takes. */
@@ -57,6 +53,22 @@ record PointCommandHandler(
 
   /** Maximum number of deleted points per volume in one reply. */
   private static final int DELETED_MAX = 100;
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+
+  PointCommandHandler(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+  }
 
   Reply.Points list(Command.ListPoints list) throws BackstayException, IOException {
     ArchiveVolume volume = requireVolume(list.volume());

@@ -27,8 +27,7 @@ import java.io.IOException;
  * taken before the reply is sent, and therefore before the storage server destroys any data (rule
  * P11).
  */
-record PointSender(
-    ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
+final class PointSender {
   /** Does nothing: the storage server tracks progress, and cancels by closing the connection. */
   private static final TransferListener WATCHED_THERE =
       new TransferListener() {
@@ -41,6 +40,17 @@ record PointSender(
         @Override
         public void throwIfStopped() {}
       };
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final PointResolver points;
+
+  PointSender(
+      ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
+    this.context = context;
+    this.store = store;
+    this.points = points;
+  }
 
   void send(Channel channel, Message.OpenPoint open)
       throws BackstayException, IOException, InterruptedException {

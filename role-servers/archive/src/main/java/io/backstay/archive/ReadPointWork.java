@@ -19,12 +19,23 @@ import java.util.function.ToLongFunction;
 /**
  * Reads a point. The point is protected by a hold from the time the ledger entry is written until
  * the operation finishes (rule X10).
- *
- * @param gid the point to read
  */
-record ReadPointWork<W extends Work>(
-    ServerContext context, PointResolver points, ToLongFunction<W> gid, ReadAction<W> action)
-    implements OperationTask<ArchiveVolume, W> {
+final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume, W> {
+  private final ServerContext context;
+  private final PointResolver points;
+  private final ToLongFunction<W> gid;
+  private final ReadAction<W> action;
+
+  /**
+   * @param gid the point to read
+   */
+  ReadPointWork(
+      ServerContext context, PointResolver points, ToLongFunction<W> gid, ReadAction<W> action) {
+    this.context = context;
+    this.points = points;
+    this.gid = gid;
+    this.action = action;
+  }
 
   interface ReadAction<W> {
     WorkResult read(RunningOperation operation, PointImage image, W work)

@@ -30,16 +30,55 @@ import java.util.Optional;
  * as the ledger entry is written. The hold remains for several days after the operation, so that
  * the next replication finds a common point (rule R3).
  */
-record ReplicateWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points,
-    MergeWork mergeWork,
-    RetentionLocker locks)
-    implements OperationTask<ArchiveVolume, Work.Replicate> {
+final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate> {
   /** The shared point is released if the other archive stays unreachable this long. */
   private static final Duration COMMON_POINT_HOLD = Duration.ofDays(7);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+  private final MergeWork mergeWork;
+  private final RetentionLocker locks;
+
+  ReplicateWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points,
+      MergeWork mergeWork,
+      RetentionLocker locks) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+    this.mergeWork = mergeWork;
+    this.locks = locks;
+  }
+
+  ServerContext context() {
+    return context;
+  }
+
+  VolumeMetadataStore<ArchiveVolume> store() {
+    return store;
+  }
+
+  DiffStoreRegistry diffStores() {
+    return diffStores;
+  }
+
+  PointResolver points() {
+    return points;
+  }
+
+  MergeWork mergeWork() {
+    return mergeWork;
+  }
+
+  RetentionLocker locks() {
+    return locks;
+  }
 
   @Override
   public ArchiveVolume admit(

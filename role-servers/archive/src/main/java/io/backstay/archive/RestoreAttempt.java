@@ -27,7 +27,16 @@ import java.io.IOException;
  * One attempt at a restore. It resumes at the end of the target's durable data. A local target is
  * written directly; a remote target is written through the storage server on its host.
  */
-record RestoreAttempt(ServerContext context, RestoreTargetService targets, Work.Restore work) {
+final class RestoreAttempt {
+  private final ServerContext context;
+  private final RestoreTargetService targets;
+  private final Work.Restore work;
+
+  RestoreAttempt(ServerContext context, RestoreTargetService targets, Work.Restore work) {
+    this.context = context;
+    this.targets = targets;
+    this.work = work;
+  }
 
   WorkResult.Restored restore(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {

@@ -16,12 +16,20 @@ import java.util.function.Function;
 /**
  * Applies a newer record to a volume. If the volume was resized, the archive now accepts images of
  * the new size. Existing points keep their size (rule L9).
- *
- * @param result creates the result of the operation
  */
-record UpdateVolumeWork<W extends Work.RecordUpdate>(
-    ServerContext context, Function<VolumeRecord, WorkResult> result)
+final class UpdateVolumeWork<W extends Work.RecordUpdate>
     implements OperationTask<ArchiveVolume, W> {
+  private final ServerContext context;
+  private final Function<VolumeRecord, WorkResult> result;
+
+  /**
+   * @param result creates the result of the operation
+   */
+  UpdateVolumeWork(ServerContext context, Function<VolumeRecord, WorkResult> result) {
+    this.context = context;
+    this.result = result;
+  }
+
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
       throws BackstayException {

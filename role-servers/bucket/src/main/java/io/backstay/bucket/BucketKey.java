@@ -111,7 +111,19 @@ public final class BucketKey {
   }
 
   /** The plain text of one object. Every byte is authenticated before it is returned. */
-  record PlaintextReader(ObjectRef object, ReadableByteChannel channel) {
+  static final class PlaintextReader {
+    private final ObjectRef object;
+    private final ReadableByteChannel channel;
+
+    PlaintextReader(ObjectRef object, ReadableByteChannel channel) {
+      this.object = object;
+      this.channel = channel;
+    }
+
+    ObjectRef object() {
+      return object;
+    }
+
     /** Fills the buffer. Returns false if the object ends first. */
     boolean read(ByteBuffer into) throws BucketException {
       try {

@@ -14,13 +14,19 @@ import java.util.Optional;
  * Tries everything that uploads, restores and retention will need, so that a bucket which cannot
  * work is refused when it is added.
  */
-public record BucketProbe(EncryptedBucket bucket) {
+public final class BucketProbe {
   /** Long enough to outlast the probe if the clocks differ, and short enough to cost nothing. */
   private static final Duration TEST_LOCK = Duration.ofMinutes(10);
 
   private static final byte[] MARKER_TEXT =
       "An encrypted copy made by Backstay, format 3. To read it: backstay bucket points --help\n"
           .getBytes(StandardCharsets.US_ASCII);
+
+  private final EncryptedBucket bucket;
+
+  public BucketProbe(EncryptedBucket bucket) {
+    this.bucket = bucket;
+  }
 
   /**
    * Tests the bucket, and then marks it as belonging to the key.

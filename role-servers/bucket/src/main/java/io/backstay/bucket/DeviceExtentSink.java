@@ -9,12 +9,22 @@ import java.nio.ByteBuffer;
 /**
  * Writes extents to a device. Extents are aligned to sectors, but direct IO usually needs blocks of
  * 4 KiB, so a partly covered block is read, changed and written back.
- *
- * @param scratch an aligned buffer of 1 MiB
- * @param partialBlocks shared by all threads that write to the device
  */
-record DeviceExtentSink(BlockDevice device, ByteBuffer scratch, CloseableLock partialBlocks)
-    implements ExtentSink {
+final class DeviceExtentSink implements ExtentSink {
+  private final BlockDevice device;
+  private final ByteBuffer scratch;
+  private final CloseableLock partialBlocks;
+
+  /**
+   * @param scratch an aligned buffer of 1 MiB
+   * @param partialBlocks shared by all threads that write to the device
+   */
+  DeviceExtentSink(BlockDevice device, ByteBuffer scratch, CloseableLock partialBlocks) {
+    this.device = device;
+    this.scratch = scratch;
+    this.partialBlocks = partialBlocks;
+  }
+
   @Override
   public void writeData(long offset, ByteBuffer bytes) throws IOException {
     long end = offset + bytes.remaining();

@@ -144,7 +144,17 @@ final class DirectoryObjectStore implements ObjectStore {
   }
 
   /** Skips links and special files, and directories that are deeper than any of ours. */
-  private record TreeWalker(String prefix, Visitor visitor, StallGuard.CallerHandle caller) {
+  private static final class TreeWalker {
+    private final String prefix;
+    private final Visitor visitor;
+    private final StallGuard.CallerHandle caller;
+
+    TreeWalker(String prefix, Visitor visitor, StallGuard.CallerHandle caller) {
+      this.prefix = prefix;
+      this.visitor = visitor;
+      this.caller = caller;
+    }
+
     void visit(PathHandle directory, String path, int depth) throws IOException {
       directory.scan(child -> {
         String name = path + child;

@@ -35,7 +35,7 @@ import java.util.regex.Pattern;
  * <p>Every part in capitals is random or a pseudonym, and no name is used twice. Records, pieces
  * and catalogs are encrypted with the {@link BucketKey}, which is in the kit.
  */
-public record EncryptedBucket(ObjectStore store, BucketKey key, Env env) {
+public final class EncryptedBucket {
   public static final String MARKER = "backstay-";
   public static final String KITS = "kits/";
   public static final String CATALOGS = "catalogs/";
@@ -60,6 +60,28 @@ public record EncryptedBucket(ObjectStore store, BucketKey key, Env env) {
               .replace("ID", "[0-9a-f]{16}"));
 
   private static final int VERSION_CHARACTERS_MAX = 256;
+
+  private final ObjectStore store;
+  private final BucketKey key;
+  private final Env env;
+
+  public EncryptedBucket(ObjectStore store, BucketKey key, Env env) {
+    this.store = store;
+    this.key = key;
+    this.env = env;
+  }
+
+  public ObjectStore store() {
+    return store;
+  }
+
+  public BucketKey key() {
+    return key;
+  }
+
+  public Env env() {
+    return env;
+  }
 
   /** Receives the pieces of a record, one manifest at a time. */
   public interface BatchConsumer<E extends Exception> {

@@ -13,8 +13,15 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /** The catalog's signing key, and the authority for verifying earlier catalogs' signatures. */
-public record CatalogSigner(Signer signer, SignatureVerifier signatureVerifier)
-    implements RecordSigner {
+public final class CatalogSigner implements RecordSigner {
+  private final Signer signer;
+  private final SignatureVerifier signatureVerifier;
+
+  public CatalogSigner(Signer signer, SignatureVerifier signatureVerifier) {
+    this.signer = signer;
+    this.signatureVerifier = signatureVerifier;
+  }
+
   @Override
   public SignedContent sign(byte[] content) {
     return signer.sign(content);

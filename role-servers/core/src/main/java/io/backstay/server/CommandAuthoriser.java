@@ -28,11 +28,8 @@ import java.util.function.Function;
 /**
  * Decides who may send which command (rules K5, U9). The role in the peer's certificate must allow
  * the command. Storage servers, proxies and archives may query only the volumes assigned to them.
- *
- * @param recordLookup looks up this server's record of a volume
  */
-public record CommandAuthoriser(
-    ServerRpc servers, Function<String, Optional<VolumeRecord>> recordLookup) {
+public final class CommandAuthoriser {
   /** Listed explicitly, so that a new role inherits no rights. */
   private static final Set<Role> MEMBERS =
       EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.WORKER, Role.OPERATOR);
@@ -47,6 +44,18 @@ public record CommandAuthoriser(
 
   /** Anybody with access to Temporal can control a worker, so a worker's rights are limited. */
   private static final Set<Role> RUNS = EnumSet.of(Role.OPERATOR, Role.WORKER);
+
+  private final ServerRpc servers;
+  private final Function<String, Optional<VolumeRecord>> recordLookup;
+
+  /**
+   * @param recordLookup looks up this server's record of a volume
+   */
+  public CommandAuthoriser(
+      ServerRpc servers, Function<String, Optional<VolumeRecord>> recordLookup) {
+    this.servers = servers;
+    this.recordLookup = recordLookup;
+  }
 
   /**
    * @throws BackstayException {@code not-authorised}

@@ -15,11 +15,18 @@ import java.util.function.Supplier;
 /**
  * Checks records, and keeps a removed catalog node from issuing new ones (rule C4). What it signed
  * while it was a node stays valid, because the signed copy of the catalog vouches for that.
- *
- * @param known supplies the newest copy of the catalog
  */
-record CurrentSignerVerifier(RecordVerifier signatures, Supplier<Optional<CatalogView>> known)
-    implements RecordVerifier {
+final class CurrentSignerVerifier implements RecordVerifier {
+  private final RecordVerifier signatures;
+  private final Supplier<Optional<CatalogView>> known;
+
+  /**
+   * @param known supplies the newest copy of the catalog
+   */
+  CurrentSignerVerifier(RecordVerifier signatures, Supplier<Optional<CatalogView>> known) {
+    this.signatures = signatures;
+    this.known = known;
+  }
 
   @Override
   public VolumeRecord verify(SignedContent signed) throws BackstayException {

@@ -18,7 +18,17 @@ import java.util.Optional;
  * (rule K11). Checking the server's or Temporal's state is not enough: restoring an older copy of
  * Temporal's database may have revived a cancelled run.
  */
-public record DestroyAuthoriser(ServerRpc servers) {
+public final class DestroyAuthoriser {
+  private final ServerRpc servers;
+
+  public DestroyAuthoriser(ServerRpc servers) {
+    this.servers = servers;
+  }
+
+  public ServerRpc servers() {
+    return servers;
+  }
+
   /**
    * Returns normally if the catalog allows the step.
    *

@@ -14,7 +14,13 @@ import java.io.IOException;
  * Once a server accepts an epoch, every run with a lower epoch is fenced (rule K2). A server
  * therefore accepts a new epoch only if the catalog issued it to the requesting run (rule U9).
  */
-public record EpochValidator(ServerRpc servers) {
+public final class EpochValidator {
+  private final ServerRpc servers;
+
+  public EpochValidator(ServerRpc servers) {
+    this.servers = servers;
+  }
+
   /**
    * Returns normally if the epoch is already known to this server or was issued by the catalog.
    * While the catalog is unreachable, the last copy of its records is used, so existing runs

@@ -20,15 +20,28 @@ import io.backstay.wire.Reply;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/**
- * Checks signatures against the CA of the group (rules M3, K5).
- *
- * @param server name of this server
- * @param host this server's host
- */
-public record GroupVerifier(
-    SignatureVerifier signatureVerifier, String server, String host, Env env)
-    implements RecordVerifier, GrantVerifier {
+/** Checks signatures against the CA of the group (rules M3, K5). */
+public final class GroupVerifier implements RecordVerifier, GrantVerifier {
+  private final SignatureVerifier signatureVerifier;
+  private final String server;
+  private final String host;
+  private final Env env;
+
+  /**
+   * @param server name of this server
+   * @param host this server's host
+   */
+  public GroupVerifier(SignatureVerifier signatureVerifier, String server, String host, Env env) {
+    this.signatureVerifier = signatureVerifier;
+    this.server = server;
+    this.host = host;
+    this.env = env;
+  }
+
+  public SignatureVerifier signatureVerifier() {
+    return signatureVerifier;
+  }
+
   @Override
   public VolumeRecord verify(SignedContent signed) throws BackstayException {
     return signatureVerifier.verifyRecord(signed);

@@ -17,7 +17,13 @@ import java.util.function.Predicate;
  * configuration allows, and paths that an operator has approved by signature (rule U2). The
  * catalog's signature is not enough, because workers can write records.
  */
-public record PathAuthoriser(ServerContext context) {
+public final class PathAuthoriser {
+  private final ServerContext context;
+
+  public PathAuthoriser(ServerContext context) {
+    this.context = context;
+  }
+
   /**
    * Call before writing to the path or backing it up.
    *

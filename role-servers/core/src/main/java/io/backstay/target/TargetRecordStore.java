@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * The files that one server keeps for its restores: a record for each restore, and the first MiB of
  * each target that is written in place ({@link DeferredHeaderDevice}).
  */
-record TargetRecordStore(Directory directory, Env env) {
+final class TargetRecordStore {
   private static final Duration RETENTION = Duration.ofDays(30);
 
   /** Minimum number of records to keep regardless of age, in case the clock was changed. */
@@ -35,6 +35,14 @@ record TargetRecordStore(Directory directory, Env env) {
   private static final String HEADER = ".head";
   private static final String DAMAGED = ".damaged";
   private static final Logger LOG = LoggerFactory.getLogger(TargetRecordStore.class);
+
+  private final Directory directory;
+  private final Env env;
+
+  TargetRecordStore(Directory directory, Env env) {
+    this.directory = directory;
+    this.env = env;
+  }
 
   MetadataFile<TargetRecord> fileOf(String operation) {
     return new MetadataFile<>(directory, fileName(operation), TargetRecord.class);

@@ -7,8 +7,14 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /** Reads a sparse file in ranges. Nothing may write to the file meanwhile. */
-public record SparseFileSource(BlockDevice device) implements RangeSource {
+public final class SparseFileSource implements RangeSource {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
+
+  private final BlockDevice device;
+
+  public SparseFileSource(BlockDevice device) {
+    this.device = device;
+  }
 
   @Override
   public long sizeBytes() {

@@ -17,11 +17,24 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Sends diffs to an archive, one after the other. See {@link Message.OpenWdiffs} for the protocol.
- *
- * @param stopped whether to stop; checked while waiting for the rate limit
  */
-public record WdiffTransfer(
-    Channel channel, BufferPool pool, RateLimiter rateLimiter, BooleanSupplier stopped) {
+public final class WdiffTransfer {
+  private final Channel channel;
+  private final BufferPool pool;
+  private final RateLimiter rateLimiter;
+  private final BooleanSupplier stopped;
+
+  /**
+   * @param stopped whether to stop; checked while waiting for the rate limit
+   */
+  public WdiffTransfer(
+      Channel channel, BufferPool pool, RateLimiter rateLimiter, BooleanSupplier stopped) {
+    this.channel = channel;
+    this.pool = pool;
+    this.rateLimiter = rateLimiter;
+    this.stopped = stopped;
+  }
+
   /** Opens the data of a wdiff on demand. */
   public interface WdiffSupplier {
     BlockDevice open() throws IOException;

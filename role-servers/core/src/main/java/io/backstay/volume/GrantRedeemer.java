@@ -15,7 +15,13 @@ import java.util.Optional;
  * Checks the operator's grant, which every destructive step requires. A grant allows one step of
  * one run, once (rules K5, U3).
  */
-public record GrantRedeemer(ServerContext context) {
+public final class GrantRedeemer {
+  private final ServerContext context;
+
+  public GrantRedeemer(ServerContext context) {
+    this.context = context;
+  }
+
   /**
    * As {@link #redeem(VolumeMetadata, Command.StartOperation, String, String)}, for removing the
    * volume.

@@ -7,8 +7,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /** An incomplete wdiff without a sidecar. Its checksums are computed during the read. */
-record DraftInputSource(BlockDevice device, BlockChecksums checksums) implements DiffInput.Source {
+final class DraftInputSource implements DiffInput.Source {
   private static final int WINDOW_BYTES = 16 * Payload.CHECKSUM_BLOCK;
+
+  private final BlockDevice device;
+  private final BlockChecksums checksums;
+
+  DraftInputSource(BlockDevice device, BlockChecksums checksums) {
+    this.device = device;
+    this.checksums = checksums;
+  }
 
   static DiffInput input(BlockDevice device, BlockChecksums checksums) {
     return new DiffInput(

@@ -16,13 +16,25 @@ import java.io.IOException;
 import java.util.Collection;
 
 /** The proxy's operations. The only one is removing a volume. */
-record ProxyOperationHandler(
-    ServerContext context,
-    VolumeMetadataStore<ProxyVolumeMetadata> store,
-    ProxyVolumeRegistry volumes,
-    WlogIngestRegistry ingests)
+final class ProxyOperationHandler
     implements OperationHandler<ProxyVolumeMetadata>,
         OperationTask<ProxyVolumeMetadata, Work.ClearVolume> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<ProxyVolumeMetadata> store;
+  private final ProxyVolumeRegistry volumes;
+  private final WlogIngestRegistry ingests;
+
+  ProxyOperationHandler(
+      ServerContext context,
+      VolumeMetadataStore<ProxyVolumeMetadata> store,
+      ProxyVolumeRegistry volumes,
+      WlogIngestRegistry ingests) {
+    this.context = context;
+    this.store = store;
+    this.volumes = volumes;
+    this.ingests = ingests;
+  }
+
   @Override
   public BoundTask<ProxyVolumeMetadata, ?> taskFor(Work work) throws BackstayException {
     if (work instanceof Work.ClearVolume clear) return new BoundTask<>(this, clear);

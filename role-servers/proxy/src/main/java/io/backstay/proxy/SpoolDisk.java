@@ -7,14 +7,21 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.Optional;
 
-/**
- * The disk that the spools of all volumes share.
- *
- * @param volumes a live view of all volumes
- */
-record SpoolDisk(Directory directory, Collection<VolumeForwarder> volumes) {
+/** The disk that the spools of all volumes share. */
+final class SpoolDisk {
   /** A wdiff and its sidecar. */
   private static final int INODES_PER_DIFF = 2;
+
+  private final Directory directory;
+  private final Collection<VolumeForwarder> volumes;
+
+  /**
+   * @param volumes a live view of all volumes
+   */
+  SpoolDisk(Directory directory, Collection<VolumeForwarder> volumes) {
+    this.directory = directory;
+    this.volumes = volumes;
+  }
 
   /** Whether the spooled diffs use more space, or more inodes, than the disk has free. */
   boolean isHalfFull() {

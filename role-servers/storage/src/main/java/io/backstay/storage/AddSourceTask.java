@@ -30,11 +30,20 @@ import java.util.Optional;
  * they do not exist. If the volume was cleared earlier, its preserved data file is reused (rule
  * U13).
  */
-record AddSourceTask(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged)
-    implements OperationTask<StorageVolumeMetadata, Work.AddVolume> {
+final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.AddVolume> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  AddSourceTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
   static boolean isSame(StorageVolumeMetadata before, Work.AddVolume add) {
     return before.signed().isPresent()
         && before.signed().get().content().equals(add.record().content());

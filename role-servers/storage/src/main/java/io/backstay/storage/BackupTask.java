@@ -20,11 +20,20 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** Sends a volume to an archive, either in full or as the changes since its newest point there. */
-record BackupTask<W extends Work.Backup>(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged)
-    implements OperationTask<StorageVolumeMetadata, W> {
+final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVolumeMetadata, W> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  BackupTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
   /** Refused on a standby: the image needs the log, which a standby does not send (rule X4). */
   @Override
   public StorageVolumeMetadata admit(

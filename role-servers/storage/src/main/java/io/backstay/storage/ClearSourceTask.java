@@ -35,12 +35,21 @@ import org.slf4j.LoggerFactory;
  *   <li>remove the volume from the metadata; the result contains the path of the volume's data
  * </ol>
  */
-record ClearSourceTask(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged)
-    implements OperationTask<StorageVolumeMetadata, Work.ClearVolume> {
+final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work.ClearVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(ClearSourceTask.class);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  ClearSourceTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
 
   @Override
   public StorageVolumeMetadata admit(

@@ -12,8 +12,16 @@ import java.util.Optional;
  * Stores each volume's {@link ContentId} on this server. The file outlives its volume, so that the
  * clients of a cleared volume cannot resume on a new one with the same name.
  */
-record ContentIdStore(VolumeMetadataStore<StorageVolumeMetadata> store, Env env) {
+final class ContentIdStore {
   private static final String FILE = "content-id";
+
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final Env env;
+
+  ContentIdStore(VolumeMetadataStore<StorageVolumeMetadata> store, Env env) {
+    this.store = store;
+    this.env = env;
+  }
 
   /** The volume's id. Creates one when the volume is first served. */
   ContentId get(String volume) throws IOException {

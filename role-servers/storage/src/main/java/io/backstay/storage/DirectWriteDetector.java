@@ -15,9 +15,19 @@ import java.util.Optional;
  * served, the disk is open exclusively. At other times, only its change stamp shows writes, and no
  * stamp survives a reboot.
  */
-record DirectWriteDetector(
-    VolumeMetadataStore<StorageVolumeMetadata> store, DeviceProvider devices, Env env) {
+final class DirectWriteDetector {
   private static final String FILE = "bypass-watch";
+
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final DeviceProvider devices;
+  private final Env env;
+
+  DirectWriteDetector(
+      VolumeMetadataStore<StorageVolumeMetadata> store, DeviceProvider devices, Env env) {
+    this.store = store;
+    this.devices = devices;
+    this.env = env;
+  }
 
   /**
    * @param closedWith the disk's stamp when the volume was last closed

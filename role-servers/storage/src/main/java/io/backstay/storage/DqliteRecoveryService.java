@@ -15,12 +15,20 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Predicate;
 
-/**
- * The directories of dqlite nodes on this host, for recovering their cluster (rule P22).
- *
- * @param self name of this server
- */
-record DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals approved) {
+/** The directories of dqlite nodes on this host, for recovering their cluster (rule P22). */
+final class DqliteRecoveryService {
+  private final String self;
+  private final GrantVerifier grants;
+  private final PathApprovals approved;
+
+  /**
+   * @param self name of this server
+   */
+  DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals approved) {
+    this.self = self;
+    this.grants = grants;
+    this.approved = approved;
+  }
 
   interface PathApprovals {
     boolean anyMatch(Predicate<String> matcher) throws IOException, InterruptedException;

@@ -31,11 +31,19 @@ import java.util.TreeMap;
  * or has lost track of. An empty or outdated data device must not replace a better backup (rule
  * P3).
  */
-record ExistingBackupCheck(ServerContext context, VolumeRecord record) {
+final class ExistingBackupCheck {
   /** How long to wait for an unreachable server. */
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+  private final ServerContext context;
+  private final VolumeRecord record;
+
+  ExistingBackupCheck(ServerContext context, VolumeRecord record) {
+    this.context = context;
+    this.record = record;
+  }
 
   /**
    * @param newest newest point of each archive, if it has one

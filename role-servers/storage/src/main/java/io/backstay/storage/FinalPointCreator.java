@@ -27,12 +27,20 @@ import org.slf4j.LoggerFactory;
  * Needs only the log, so it works even if the data device is lost. The volume is not served in the
  * meantime.
  */
-record FinalPointCreator(ServerContext context, LoggedVolumeService logged) {
+final class FinalPointCreator {
   private static final Logger LOG = LoggerFactory.getLogger(FinalPointCreator.class);
 
   static final String LABEL = "before-restore";
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
+
+  private final ServerContext context;
+  private final LoggedVolumeService logged;
+
+  FinalPointCreator(ServerContext context, LoggedVolumeService logged) {
+    this.context = context;
+    this.logged = logged;
+  }
 
   /**
    * Blocks until an archive can restore the point.

@@ -18,10 +18,20 @@ import java.util.Optional;
  * The file or block device that an in-place restore is about to overwrite. The path must hold the
  * volume's own device, an empty device, or nothing. Other data is never overwritten.
  */
-record InPlaceRestoreTarget(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged) {
+final class InPlaceRestoreTarget {
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  InPlaceRestoreTarget(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
   /**
    * @throws BackstayException if the path leads to a file or device that is not the volume's
    */

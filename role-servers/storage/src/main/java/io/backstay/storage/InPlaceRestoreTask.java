@@ -51,11 +51,21 @@ import java.util.Optional;
  *
  * <p>If the restore is cancelled before the fourth step, the volume is served as before.
  */
-record InPlaceRestoreTask(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged)
+final class InPlaceRestoreTask
     implements OperationTask<StorageVolumeMetadata, RestoreInPlaceRequest> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  InPlaceRestoreTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
   @Override
   public StorageVolumeMetadata admit(
       StorageVolumeMetadata found, Command.StartOperation start, RestoreInPlaceRequest work)

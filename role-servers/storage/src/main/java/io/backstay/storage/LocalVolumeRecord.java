@@ -15,17 +15,28 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The record of a volume, as stored on this storage server (rule M3).
- *
- * @param listener receives each new record once it is durable
- */
-record LocalVolumeRecord(
-    String volume,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    ServerContext context,
-    Consumer<VolumeRecord> listener) {
+/** The record of a volume, as stored on this storage server (rule M3). */
+final class LocalVolumeRecord {
   private static final Logger LOG = LoggerFactory.getLogger(LocalVolumeRecord.class);
+
+  private final String volume;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final ServerContext context;
+  private final Consumer<VolumeRecord> listener;
+
+  /**
+   * @param listener receives each new record once it is durable
+   */
+  LocalVolumeRecord(
+      String volume,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      ServerContext context,
+      Consumer<VolumeRecord> listener) {
+    this.volume = volume;
+    this.store = store;
+    this.context = context;
+    this.listener = listener;
+  }
 
   Optional<SignedContent> signed() {
     return store.get(volume).signed();

@@ -44,13 +44,27 @@ import org.slf4j.LoggerFactory;
  * session, compares the data that the archive already has, and keeps the ranges that are still
  * correct (rule X5).
  */
-record LoggedBackupSender(
-    ServerContext context,
-    VolumeRecord record,
-    Work.Backup work,
-    LoggedVolume volume,
-    Optional<HashBackupInfo> comparison) {
+final class LoggedBackupSender {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedBackupSender.class);
+
+  private final ServerContext context;
+  private final VolumeRecord record;
+  private final Work.Backup work;
+  private final LoggedVolume volume;
+  private final Optional<HashBackupInfo> comparison;
+
+  LoggedBackupSender(
+      ServerContext context,
+      VolumeRecord record,
+      Work.Backup work,
+      LoggedVolume volume,
+      Optional<HashBackupInfo> comparison) {
+    this.context = context;
+    this.record = record;
+    this.work = work;
+    this.volume = volume;
+    this.comparison = comparison;
+  }
 
   WorkResult.BackedUp send(RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
@@ -133,8 +147,17 @@ record LoggedBackupSender(
   }
 
   /** Reads ranges. Fails if the log has a gap, as the log can then no longer correct them. */
-  private record GapCheckingSource(LoggedVolume volume, LogSession session, LiveRangeSource ranges)
-      implements RangeSource {
+  private static final class GapCheckingSource implements RangeSource {
+    private final LoggedVolume volume;
+    private final LogSession session;
+    private final LiveRangeSource ranges;
+
+    GapCheckingSource(LoggedVolume volume, LogSession session, LiveRangeSource ranges) {
+      this.volume = volume;
+      this.session = session;
+      this.ranges = ranges;
+    }
+
     @Override
     public long sizeBytes() {
       return ranges.sizeBytes();

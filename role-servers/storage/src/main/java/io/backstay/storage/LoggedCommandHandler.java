@@ -15,11 +15,22 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** Immediate commands for logged volumes. Each runs only if the volume's state allows it. */
-record LoggedCommandHandler(
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    OperationExecutor<StorageVolumeMetadata> operations,
-    LoggedVolumeService logged,
-    DestroyAuthoriser destroyAuthoriser) {
+final class LoggedCommandHandler {
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final OperationExecutor<StorageVolumeMetadata> operations;
+  private final LoggedVolumeService logged;
+  private final DestroyAuthoriser destroyAuthoriser;
+
+  LoggedCommandHandler(
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      OperationExecutor<StorageVolumeMetadata> operations,
+      LoggedVolumeService logged,
+      DestroyAuthoriser destroyAuthoriser) {
+    this.store = store;
+    this.operations = operations;
+    this.logged = logged;
+    this.destroyAuthoriser = destroyAuthoriser;
+  }
 
   /** Describes the volume after the command. */
   interface ReplySupplier {

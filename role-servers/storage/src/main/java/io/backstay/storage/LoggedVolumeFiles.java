@@ -19,11 +19,22 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** Creates the files and devices of logged volumes, and deletes their logs. */
-record LoggedVolumeFiles(
-    ServerContext context,
-    SharedMemoryStore memories,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LogSettings defaults) {
+final class LoggedVolumeFiles {
+  private final ServerContext context;
+  private final SharedMemoryStore memories;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LogSettings defaults;
+
+  LoggedVolumeFiles(
+      ServerContext context,
+      SharedMemoryStore memories,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LogSettings defaults) {
+    this.context = context;
+    this.memories = memories;
+    this.store = store;
+    this.defaults = defaults;
+  }
 
   LogContext logContext(VolumeRecord record) throws IOException {
     if (record.kind() != VolumeKind.LOGGED)

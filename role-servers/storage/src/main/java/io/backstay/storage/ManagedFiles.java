@@ -16,7 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** The data and log files that a storage server creates when no device is specified. */
-record ManagedFiles(Directory directory) {
+final class ManagedFiles {
   private static final String DATA = "data";
   private static final String LOG = "log-device";
   private static final String DAMAGED_LOG = "damaged-log-device";
@@ -30,6 +30,12 @@ record ManagedFiles(Directory directory) {
    */
   private static final Pattern QUARANTINE =
       Pattern.compile("(?:kept|deleted)-(\\d{4}-\\d{2}-\\d{2})((?:-\\d+)?)-(\\d+)\\.img");
+
+  private final Directory directory;
+
+  ManagedFiles(Directory directory) {
+    this.directory = directory;
+  }
 
   Reply.DefaultPaths location() {
     return new Reply.DefaultPaths(path(DATA), path(LOG));

@@ -18,7 +18,15 @@ import java.util.List;
  * change stamp identifies the moment being compared (rule L10): as long as the stamp is unchanged,
  * nothing has written to the source.
  */
-record PlainVolumeHasher(ServerContext context, VolumePathRegistry paths) {
+final class PlainVolumeHasher {
+  private final ServerContext context;
+  private final VolumePathRegistry paths;
+
+  PlainVolumeHasher(ServerContext context, VolumePathRegistry paths) {
+    this.context = context;
+    this.paths = paths;
+  }
+
   SourceHashes hash(StorageVolumeMetadata volume, ComputeSourceHashes wanted)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = volume.record().orElseThrow();

@@ -23,12 +23,20 @@ import org.slf4j.LoggerFactory;
  * volume's metadata. The copy uses additional space unless the file system can share data between
  * files.
  */
-record PreRestoreCopier(ServerContext context, LoggedVolumeService logged) {
+final class PreRestoreCopier {
   private static final Logger LOG = LoggerFactory.getLogger(PreRestoreCopier.class);
   private static final String SUFFIX = ".before-restore";
 
   /** Percentage of the file system to leave free. */
   private static final int FREE_PERCENT = 5;
+
+  private final ServerContext context;
+  private final LoggedVolumeService logged;
+
+  PreRestoreCopier(ServerContext context, LoggedVolumeService logged) {
+    this.context = context;
+    this.logged = logged;
+  }
 
   /**
    * Creates the copy and makes it durable.

@@ -13,21 +13,49 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * A logged volume that is being served, and the thread that sends its log.
- *
- * @param hasher hashes the volume while clients use it
- * @param exposedUntil see {@link DirectWriteDetector}
- * @param senderThread the sender's thread
- */
-record ServedVolume(
-    LoggedVolume volume,
-    LiveVolumeHasher hasher,
-    String nbdUri,
-    Optional<Instant> exposedUntil,
-    FillForecast forecast,
-    WlogSender sender,
-    Thread senderThread) {
+/** A logged volume that is being served, and the thread that sends its log. */
+final class ServedVolume {
+  private final LoggedVolume volume;
+  private final LiveVolumeHasher hasher;
+  private final String nbdUri;
+  private final Optional<Instant> exposedUntil;
+  private final FillForecast forecast;
+  private final WlogSender sender;
+  private final Thread senderThread;
+
+  /**
+   * @param hasher hashes the volume while clients use it
+   * @param exposedUntil see {@link DirectWriteDetector}
+   * @param senderThread the sender's thread
+   */
+  ServedVolume(
+      LoggedVolume volume,
+      LiveVolumeHasher hasher,
+      String nbdUri,
+      Optional<Instant> exposedUntil,
+      FillForecast forecast,
+      WlogSender sender,
+      Thread senderThread) {
+    this.volume = volume;
+    this.hasher = hasher;
+    this.nbdUri = nbdUri;
+    this.exposedUntil = exposedUntil;
+    this.forecast = forecast;
+    this.sender = sender;
+    this.senderThread = senderThread;
+  }
+
+  LoggedVolume volume() {
+    return volume;
+  }
+
+  LiveVolumeHasher hasher() {
+    return hasher;
+  }
+
+  WlogSender sender() {
+    return sender;
+  }
 
   /** Applies the settings of a record that is already durable. */
   void applyRecord(VolumeRecord record) {

@@ -16,11 +16,20 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** Takes a snapshot of a logged volume (rule M1). */
-record SnapshotTask(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged)
-    implements OperationTask<StorageVolumeMetadata, Work.Snapshot> {
+final class SnapshotTask implements OperationTask<StorageVolumeMetadata, Work.Snapshot> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+
+  SnapshotTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+  }
+
   @Override
   public StorageVolumeMetadata admit(
       StorageVolumeMetadata before, Command.StartOperation start, Work.Snapshot snapshot) {

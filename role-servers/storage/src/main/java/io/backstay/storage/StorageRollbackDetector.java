@@ -35,12 +35,22 @@ import org.slf4j.LoggerFactory;
  * Unreachable servers are retried. A detected rollback is recorded durably, and none of the
  * volume's data is sent until an operator decides.
  */
-record StorageRollbackDetector(ServerContext context, VolumeRecord record, LoggedVolume volume) {
+final class StorageRollbackDetector {
   private static final Logger LOG = LoggerFactory.getLogger(StorageRollbackDetector.class);
 
   private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(3);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+  private final ServerContext context;
+  private final VolumeRecord record;
+  private final LoggedVolume volume;
+
+  StorageRollbackDetector(ServerContext context, VolumeRecord record, LoggedVolume volume) {
+    this.context = context;
+    this.record = record;
+    this.volume = volume;
+  }
 
   /**
    * @param newerLog describes the log that other servers have but this server lacks

@@ -23,16 +23,29 @@ import org.slf4j.LoggerFactory;
 /**
  * Applies a newer record to a volume. The record may contain more changes than one command asked
  * for, because the catalog may be several versions ahead.
- *
- * @param result creates the result of the operation
  */
-record UpdateSourceTask<W extends Work.RecordUpdate>(
-    ServerContext context,
-    VolumeMetadataStore<StorageVolumeMetadata> store,
-    LoggedVolumeService logged,
-    Function<VolumeRecord, WorkResult> result)
+final class UpdateSourceTask<W extends Work.RecordUpdate>
     implements OperationTask<StorageVolumeMetadata, W> {
   private static final Logger LOG = LoggerFactory.getLogger(UpdateSourceTask.class);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<StorageVolumeMetadata> store;
+  private final LoggedVolumeService logged;
+  private final Function<VolumeRecord, WorkResult> result;
+
+  /**
+   * @param result creates the result of the operation
+   */
+  UpdateSourceTask(
+      ServerContext context,
+      VolumeMetadataStore<StorageVolumeMetadata> store,
+      LoggedVolumeService logged,
+      Function<VolumeRecord, WorkResult> result) {
+    this.context = context;
+    this.store = store;
+    this.logged = logged;
+    this.result = result;
+  }
 
   @Override
   public StorageVolumeMetadata admit(

@@ -27,8 +27,16 @@ import org.slf4j.LoggerFactory;
  * Registers the volumes' files and block devices, so that nothing else uses them. Also checks that
  * each path still refers to the volume's original device.
  */
-record VolumePathRegistry(ServerContext context, LoggedVolumeService logged) {
+final class VolumePathRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(VolumePathRegistry.class);
+
+  private final ServerContext context;
+  private final LoggedVolumeService logged;
+
+  VolumePathRegistry(ServerContext context, LoggedVolumeService logged) {
+    this.context = context;
+    this.logged = logged;
+  }
 
   /** The volume's paths, except those in the server's own (already registered) directory. */
   List<PathClaim> claims(VolumeRecord record) throws IOException {

@@ -14,13 +14,19 @@ import org.slf4j.LoggerFactory;
  * A guard: a child process that cleans up as soon as its parent dies or releases it. This protects
  * guests and databases when a server is killed (rules V5 and V7).
  */
-public record CleanupProcess(Process process) {
+public final class CleanupProcess {
   private static final Logger LOG = LoggerFactory.getLogger(CleanupProcess.class);
 
   /** Appears among the guard's arguments. */
   public static final String NAME = "backstay-guard";
 
   private static final String READY = "ready";
+
+  private final Process process;
+
+  public CleanupProcess(Process process) {
+    this.process = process;
+  }
 
   /**
    * @param script prints "ready" or an error, and cleans up when its input is closed

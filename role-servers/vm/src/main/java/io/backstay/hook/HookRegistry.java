@@ -21,10 +21,8 @@ import java.util.function.Predicate;
  *
  * <p>Hooks are stored only in the storage server's own directory, which nobody else can write to. A
  * server therefore never executes a command received from another host (rule V7).
- *
- * @param directory holds one file for each volume; need not exist
  */
-public record HookRegistry(ProgramRunner programRunner, Path directory) {
+public final class HookRegistry {
   private static final String DIRECTORY = "hooks";
   private static final String SUFFIX = ".json";
 
@@ -50,6 +48,17 @@ public record HookRegistry(ProgramRunner programRunner, Path directory) {
       timeout -s KILL 2d cat >/dev/null
       after
       """;
+
+  private final ProgramRunner programRunner;
+  private final Path directory;
+
+  /**
+   * @param directory holds one file for each volume; need not exist
+   */
+  public HookRegistry(ProgramRunner programRunner, Path directory) {
+    this.programRunner = programRunner;
+    this.directory = directory;
+  }
 
   /**
    * @param device the volume's device

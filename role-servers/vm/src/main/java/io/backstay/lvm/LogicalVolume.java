@@ -5,12 +5,30 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** A logical volume or thin pool, as LVM's programs report it. */
-record LogicalVolume(String group, String name, ProgramRunner programRunner) {
+final class LogicalVolume {
   /**
    * The pool usage at which a backup gives up its thin snapshot. At 100%, writes to all volumes in
    * the pool would block.
    */
   static final int POOL_PERCENT_MAX = 90;
+
+  private final String group;
+  private final String name;
+  private final ProgramRunner programRunner;
+
+  LogicalVolume(String group, String name, ProgramRunner programRunner) {
+    this.group = group;
+    this.name = name;
+    this.programRunner = programRunner;
+  }
+
+  String group() {
+    return group;
+  }
+
+  String name() {
+    return name;
+  }
 
   static LogicalVolume fromPath(String path, ProgramRunner programRunner)
       throws IOException, InterruptedException {

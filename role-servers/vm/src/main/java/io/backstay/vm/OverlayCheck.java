@@ -8,9 +8,17 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 
 /** Checks whether a qcow2 overlay has received all data of the point below it. */
-record OverlayCheck(Libvirt libvirt, Path file) {
+final class OverlayCheck {
   /** Limits the output of one call to about 16 MB, even if every other cluster is allocated. */
   private static final long WINDOW_BYTES = 8L << 30;
+
+  private final Libvirt libvirt;
+  private final Path file;
+
+  OverlayCheck(Libvirt libvirt, Path file) {
+    this.libvirt = libvirt;
+    this.file = file;
+  }
 
   /**
    * The evidence that the archive is no longer needed: the file names no backing file, and every

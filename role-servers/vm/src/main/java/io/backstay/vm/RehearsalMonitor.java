@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Decides whether the guest of a rehearsal has booted (rule V17). */
-record RehearsalMonitor(VmRestoreService.RestoreContext context, VmRestoreJob job) {
+final class RehearsalMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(RehearsalMonitor.class);
 
   /** The beginning of the names of rehearsals' VMs. They are never backed up. */
@@ -21,6 +21,14 @@ record RehearsalMonitor(VmRestoreService.RestoreContext context, VmRestoreJob jo
 
   /** A guest without an agent usually shows its login prompt by then. */
   private static final Duration SCREENSHOT_DELAY = Duration.ofMinutes(1);
+
+  private final VmRestoreService.RestoreContext context;
+  private final VmRestoreJob job;
+
+  RehearsalMonitor(VmRestoreService.RestoreContext context, VmRestoreJob job) {
+    this.context = context;
+    this.job = job;
+  }
 
   /** Empty while the guest may still be booting. */
   Optional<VmInfo.RehearsalResult> outcome() throws IOException {

@@ -41,14 +41,8 @@ import java.util.stream.Stream;
 /**
  * Turns an order into a job, and refuses it if the VM could not run here (rules V12 and V13).
  * Changes nothing.
- *
- * @param id identifies the restore in file names
  */
-record VmRestorePlanner(
-    VmRestoreService.RestoreContext context,
-    VmRestoreRequest request,
-    SignedContent access,
-    String id) {
+final class VmRestorePlanner {
   private static final DateTimeFormatter FILE_TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss").withZone(ZoneOffset.UTC);
 
@@ -67,6 +61,25 @@ record VmRestorePlanner(
 
   /** A restore leaves 1/20 of the free space for the host's other guests. */
   private static final int RESERVE_PART = 20;
+
+  private final VmRestoreService.RestoreContext context;
+  private final VmRestoreRequest request;
+  private final SignedContent access;
+  private final String id;
+
+  /**
+   * @param id identifies the restore in file names
+   */
+  VmRestorePlanner(
+      VmRestoreService.RestoreContext context,
+      VmRestoreRequest request,
+      SignedContent access,
+      String id) {
+    this.context = context;
+    this.request = request;
+    this.access = access;
+    this.id = id;
+  }
 
   record PlannedRestore(VmRestoreJob job, VmConfigBundle bundle) {}
 

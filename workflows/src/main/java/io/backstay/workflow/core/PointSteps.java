@@ -12,7 +12,13 @@ import java.util.List;
 import java.util.Optional;
 
 /** Steps that wait for restore points to reach an archive. For workflow code only. */
-public record PointSteps(RunSteps steps) {
+public final class PointSteps {
+  private final RunSteps steps;
+
+  public PointSteps(RunSteps steps) {
+    this.steps = steps;
+  }
+
   /**
    * Waits until an archive can restore the point, and returns the name of that archive. Cancelling
    * the run ends the wait but does not affect the point.

@@ -27,10 +27,17 @@ import java.util.function.Consumer;
  * <p>The volume is diagnosed again after each step, and a step is skipped unless that diagnosis
  * calls for it. So an interrupted procedure resumes where it stopped, and a second failure cannot
  * lead to a wrong step.
- *
- * @param ifNeeded takes a step, if the current diagnosis calls for it
  */
-public record RecoveryProcedures(Consumer<RecoveryAction> ifNeeded) {
+public final class RecoveryProcedures {
+  private final Consumer<RecoveryAction> ifNeeded;
+
+  /**
+   * @param ifNeeded takes a step, if the current diagnosis calls for it
+   */
+  public RecoveryProcedures(Consumer<RecoveryAction> ifNeeded) {
+    this.ifNeeded = ifNeeded;
+  }
+
   public void run(ProcedureKind procedure) {
     switch (procedure) {
       case SERVER_DOWN -> serverDown();

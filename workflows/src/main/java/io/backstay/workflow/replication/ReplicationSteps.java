@@ -13,7 +13,14 @@ import io.backstay.workflow.core.RunSteps;
  * Plans a replication and starts it at the source archive (rule R1). The volume is reserved only to
  * add a new replica. If that step is interrupted, a rerun completes it.
  */
-public record ReplicationSteps(RunSteps steps, ReplicateWorkflow.Input input) {
+public final class ReplicationSteps {
+  private final RunSteps steps;
+  private final ReplicateWorkflow.Input input;
+
+  public ReplicationSteps(RunSteps steps, ReplicateWorkflow.Input input) {
+    this.steps = steps;
+    this.input = input;
+  }
 
   /**
    * All steps, as a part of another workflow.

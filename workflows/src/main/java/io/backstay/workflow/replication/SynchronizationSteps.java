@@ -7,13 +7,22 @@ import io.backstay.workflow.core.RunSteps;
 import java.util.List;
 import java.util.Objects;
 
-/**
- * Starts or stops sending a volume's log to an archive (rule R5).
- *
- * @param from an archive that receives the log, and supplies the earlier points; null for the
- *     primary archive
- */
-public record SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input input, String from) {
+/** Starts or stops sending a volume's log to an archive (rule R5). */
+public final class SynchronizationSteps {
+  private final RunSteps steps;
+  private final SynchronizeWorkflow.Input input;
+  private final String from;
+
+  /**
+   * @param from an archive that receives the log, and supplies the earlier points; null for the
+   *     primary archive
+   */
+  public SynchronizationSteps(RunSteps steps, SynchronizeWorkflow.Input input, String from) {
+    this.steps = steps;
+    this.input = input;
+    this.from = from;
+  }
+
   SynchronizeWorkflow.Result stop() {
     SynchronizePlan plan = updateRecord();
     return new SynchronizeWorkflow.Result(

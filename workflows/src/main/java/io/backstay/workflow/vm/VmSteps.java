@@ -19,11 +19,23 @@ import java.util.function.Function;
 /**
  * The steps that the restore and the rehearsal of a virtual machine share. For workflow code only.
  */
-record VmSteps(RunSteps steps, VmRestorePlan plan) {
+final class VmSteps {
   private static final Duration POLL_INTERVAL_MIN = Duration.ofSeconds(1);
 
   /** Somebody is waiting for the VM, so polling may add at most 5% to the time. */
   private static final int POLL_DIVISOR = 20;
+
+  private final RunSteps steps;
+  private final VmRestorePlan plan;
+
+  VmSteps(RunSteps steps, VmRestorePlan plan) {
+    this.steps = steps;
+    this.plan = plan;
+  }
+
+  VmRestorePlan plan() {
+    return plan;
+  }
 
   /**
    * Prepares the order and does the work. If the work fails, the server deletes what it prepared.

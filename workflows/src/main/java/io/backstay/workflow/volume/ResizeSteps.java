@@ -7,7 +7,13 @@ import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
 
 /** The steps that enlarge a volume. The run must hold a reservation. For workflow code only. */
-public record ResizeSteps(RunSteps steps) {
+public final class ResizeSteps {
+  private final RunSteps steps;
+
+  public ResizeSteps(RunSteps steps) {
+    this.steps = steps;
+  }
+
   /**
    * @param step unique name among the operations of this run
    */

@@ -17,13 +17,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * The points of a volume in this archive's own files.
- *
- * @param bucket the bucket and medium that the points are held for
- */
-record ArchiveUploadSource(ArchiveContext archive, String volume, String bucket)
-    implements UploadSource {
+/** The points of a volume in this archive's own files. */
+final class ArchiveUploadSource implements UploadSource {
   /**
    * If a bucket is unreachable for longer, the archive may delete the base of the next diff, and
    * must then upload a full image.
@@ -32,6 +27,19 @@ record ArchiveUploadSource(ArchiveContext archive, String volume, String bucket)
 
   /** Limits the writes to the volume's metadata, since an upload asks after every piece. */
   private static final Duration RENEW_INTERVAL = Duration.ofHours(1);
+
+  private final ArchiveContext archive;
+  private final String volume;
+  private final String bucket;
+
+  /**
+   * @param bucket the bucket and medium that the points are held for
+   */
+  ArchiveUploadSource(ArchiveContext archive, String volume, String bucket) {
+    this.archive = archive;
+    this.volume = volume;
+    this.bucket = bucket;
+  }
 
   @Override
   public List<Point> pointsFrom(long gid) throws IOException {

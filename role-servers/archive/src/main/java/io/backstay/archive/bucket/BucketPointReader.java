@@ -32,14 +32,28 @@ import java.time.Duration;
 import java.util.Optional;
 
 /** The operations that download a point: fetching it into the archive, verifying, and drills. */
-record BucketPointReader(
-    ArchiveContext archive,
-    BucketMonitor monitor,
-    PieceBufferPool memory,
-    RunningOperation operation,
-    VolumeRecord record) {
+final class BucketPointReader {
   /** Differs from the file of a local drill, which may run at the same time. */
   private static final String DRILL_FILE = "bucket-drill-%s.raw";
+
+  private final ArchiveContext archive;
+  private final BucketMonitor monitor;
+  private final PieceBufferPool memory;
+  private final RunningOperation operation;
+  private final VolumeRecord record;
+
+  BucketPointReader(
+      ArchiveContext archive,
+      BucketMonitor monitor,
+      PieceBufferPool memory,
+      RunningOperation operation,
+      VolumeRecord record) {
+    this.archive = archive;
+    this.monitor = monitor;
+    this.memory = memory;
+    this.operation = operation;
+    this.record = record;
+  }
 
   /** What is done with a download. */
   private interface DownloadAction {

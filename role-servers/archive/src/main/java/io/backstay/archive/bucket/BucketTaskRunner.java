@@ -30,10 +30,19 @@ import java.util.Optional;
  * The operations of an archive that use a bucket. A store that is down or throttles makes the
  * operation wait and retry. Every other failure of the store ends it with a refusal.
  */
-public record BucketTaskRunner(
-    ArchiveContext archive, BucketRegistry buckets, ImageIngestService ingestService)
-    implements OperationTask<ArchiveVolume, BucketWork> {
+public final class BucketTaskRunner implements OperationTask<ArchiveVolume, BucketWork> {
   private static final Duration LOCK_POLL_INTERVAL = Duration.ofMillis(200);
+
+  private final ArchiveContext archive;
+  private final BucketRegistry buckets;
+  private final ImageIngestService ingestService;
+
+  public BucketTaskRunner(
+      ArchiveContext archive, BucketRegistry buckets, ImageIngestService ingestService) {
+    this.archive = archive;
+    this.buckets = buckets;
+    this.ingestService = ingestService;
+  }
 
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, BucketWork work)
@@ -166,9 +175,20 @@ public record BucketTaskRunner(
    * Ends the report of a failed attempt as soon as the next attempt has stored a piece, and ends
    * the upload if its bucket is removed.
    */
-  private record UploadListener(
-      RunningOperation operation, SeriesStore series, BucketRegistry buckets, String bucket)
-      implements TransferListener {
+  private static final class UploadListener implements TransferListener {
+    private final RunningOperation operation;
+    private final SeriesStore series;
+    private final BucketRegistry buckets;
+    private final String bucket;
+
+    UploadListener(
+        RunningOperation operation, SeriesStore series, BucketRegistry buckets, String bucket) {
+      this.operation = operation;
+      this.series = series;
+      this.buckets = buckets;
+      this.bucket = bucket;
+    }
+
     @Override
     public void onTransferred(long upTo, long bytes) {
       if (bytes > 0) series.error = Optional.empty();

@@ -8,8 +8,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /** The merged content of a chain of diffs. The volume's image is not read. */
-record DiffChangeSource(DiffLayer layer, long sizeBytes) implements ChangeSource {
+final class DiffChangeSource implements ChangeSource {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
+
+  private final DiffLayer layer;
+  private final long sizeBytes;
+
+  DiffChangeSource(DiffLayer layer, long sizeBytes) {
+    this.layer = layer;
+    this.sizeBytes = sizeBytes;
+  }
 
   @Override
   public Span spanAt(long offset) throws IOException {

@@ -18,15 +18,25 @@ import java.util.Optional;
  * The data of a point, or the blocks in which it differs from an earlier point. Two points are
  * compared if no diffs lead from one to the other, as after a full backup. Ranges whose stored
  * hashes are equal are not read.
- *
- * @param base empty for all data
  */
-record ImageChangeSource(Optional<PointImage> base, PointImage image, BufferPool pool)
-    implements ChangeSource {
+final class ImageChangeSource implements ChangeSource {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
 
   private static final ByteBuffer ZEROES =
       ByteBuffer.allocateDirect(RANGE_BYTES).asReadOnlyBuffer();
+
+  private final Optional<PointImage> base;
+  private final PointImage image;
+  private final BufferPool pool;
+
+  /**
+   * @param base empty for all data
+   */
+  ImageChangeSource(Optional<PointImage> base, PointImage image, BufferPool pool) {
+    this.base = base;
+    this.image = image;
+    this.pool = pool;
+  }
 
   @Override
   public Span spanAt(long offset) throws IOException {

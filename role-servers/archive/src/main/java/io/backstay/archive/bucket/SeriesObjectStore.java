@@ -33,13 +33,39 @@ import org.slf4j.LoggerFactory;
  * Checks, locks and deletes the objects of one series (rules Q8, Q10, Q11). A listing may be
  * incomplete, so it never proves that an object is gone: the object is then asked for by name.
  */
-record SeriesObjectStore(
-    SeriesStore.Writer writer,
-    EncryptedBucket bucket,
-    ObjectLockPolicy locks,
-    PieceBufferPool memory,
-    TransferListener transfer) {
+final class SeriesObjectStore {
   private static final Logger LOG = LoggerFactory.getLogger(SeriesObjectStore.class);
+
+  private final SeriesStore.Writer writer;
+  private final EncryptedBucket bucket;
+  private final ObjectLockPolicy locks;
+  private final PieceBufferPool memory;
+  private final TransferListener transfer;
+
+  SeriesObjectStore(
+      SeriesStore.Writer writer,
+      EncryptedBucket bucket,
+      ObjectLockPolicy locks,
+      PieceBufferPool memory,
+      TransferListener transfer) {
+    this.writer = writer;
+    this.bucket = bucket;
+    this.locks = locks;
+    this.memory = memory;
+    this.transfer = transfer;
+  }
+
+  SeriesStore.Writer writer() {
+    return writer;
+  }
+
+  EncryptedBucket bucket() {
+    return bucket;
+  }
+
+  ObjectLockPolicy locks() {
+    return locks;
+  }
 
   /**
    * The outcome of {@link #inspect}.

@@ -37,21 +37,38 @@ import java.util.stream.Stream;
  *   upload the record: the point now exists
  *   note the point as stored, and move the hold for the next diff to it
  * </pre>
- *
- * @param archive the archive's name
  */
-record SeriesUploader(
-    SeriesStore.Writer writer,
-    SeriesObjectStore objects,
-    UploadSource local,
-    PieceUploader pieces,
-    Listener listener,
-    String archive) {
+final class SeriesUploader {
   /** A restore applies the diffs one by one, so a chain is shortened when it has this many. */
   private static final int CHAIN_MAX = 1000;
 
   /** Below this size, diffs are not worth replacing with a new full image. */
   private static final long DIFF_BYTES_MIN = PieceBufferPool.PIECE_BYTES;
+
+  private final SeriesStore.Writer writer;
+  private final SeriesObjectStore objects;
+  private final UploadSource local;
+  private final PieceUploader pieces;
+  private final Listener listener;
+  private final String archive;
+
+  /**
+   * @param archive the archive's name
+   */
+  SeriesUploader(
+      SeriesStore.Writer writer,
+      SeriesObjectStore objects,
+      UploadSource local,
+      PieceUploader pieces,
+      Listener listener,
+      String archive) {
+    this.writer = writer;
+    this.objects = objects;
+    this.local = local;
+    this.pieces = pieces;
+    this.listener = listener;
+    this.archive = archive;
+  }
 
   /** Hears of each upload before it starts or resumes. */
   interface Listener {

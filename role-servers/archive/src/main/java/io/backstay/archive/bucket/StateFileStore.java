@@ -16,8 +16,14 @@ import org.slf4j.LoggerFactory;
  * treated as missing. That is safe, because an archive deletes from a bucket only what these files
  * name.
  */
-record StateFileStore(Directory directory) {
+final class StateFileStore {
   private static final Logger LOG = LoggerFactory.getLogger(StateFileStore.class);
+
+  private final Directory directory;
+
+  StateFileStore(Directory directory) {
+    this.directory = directory;
+  }
 
   /** The subdirectory's name is durable when this returns. */
   StateFileStore child(String name) throws IOException {

@@ -30,15 +30,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>Damage.</b> An index that is missing or damaged is rebuilt by the reader that needs it.
  * Thread-safe.
- *
- * @param scratch directory for temporary indexes; leftovers are deleted after a restart
- * @param temporaryName makes a name unique
  */
-record ExtentIndexStore(
-    Directory directory,
-    Directory scratch,
-    UnaryOperator<String> temporaryName,
-    ChainCache chainCache) {
+final class ExtentIndexStore {
   private static final Logger LOG = LoggerFactory.getLogger(ExtentIndexStore.class);
   private static final Pattern NAME = Pattern.compile("extents-(\\d{1,18})-(\\d{1,18})-\\w+");
 
@@ -60,6 +53,26 @@ record ExtentIndexStore(
 
   /** Stored indexes must leave this much space free for new diffs. */
   private static final long FREE_BYTES_MIN = 16 << 20;
+
+  private final Directory directory;
+  private final Directory scratch;
+  private final UnaryOperator<String> temporaryName;
+  private final ChainCache chainCache;
+
+  /**
+   * @param scratch directory for temporary indexes; leftovers are deleted after a restart
+   * @param temporaryName makes a name unique
+   */
+  ExtentIndexStore(
+      Directory directory,
+      Directory scratch,
+      UnaryOperator<String> temporaryName,
+      ChainCache chainCache) {
+    this.directory = directory;
+    this.scratch = scratch;
+    this.temporaryName = temporaryName;
+    this.chainCache = chainCache;
+  }
 
   enum Mode {
     STORED,

@@ -157,8 +157,15 @@ final class CopyOnWriteLayer implements Closeable {
    * all its earlier changes. Any other page is read from the map file; this is safe because no
    * flush can be writing that page.
    */
-  private record FilePageStore(LiveChangeMapFile live, DurableChangeMapFile flushed)
-      implements ChangeMap.PageStore {
+  private static final class FilePageStore implements ChangeMap.PageStore {
+    private final LiveChangeMapFile live;
+    private final DurableChangeMapFile flushed;
+
+    FilePageStore(LiveChangeMapFile live, DurableChangeMapFile flushed) {
+      this.live = live;
+      this.flushed = flushed;
+    }
+
     @Override
     public Optional<long[]> read(int number) throws IOException {
       Optional<long[]> now = live.read(number);

@@ -59,14 +59,31 @@ sealed interface ExportedPoint {
     }
   }
 
-  record Factory(
-      Directory directory,
-      DeviceProvider devices,
-      SharedMemoryStore memories,
-      Env env,
-      PageCache cache,
-      ChangeMapCache maps,
-      int readersMax) {
+  static final class Factory {
+    private final Directory directory;
+    private final DeviceProvider devices;
+    private final SharedMemoryStore memories;
+    private final Env env;
+    private final PageCache cache;
+    private final ChangeMapCache maps;
+    private final int readersMax;
+
+    Factory(
+        Directory directory,
+        DeviceProvider devices,
+        SharedMemoryStore memories,
+        Env env,
+        PageCache cache,
+        ChangeMapCache maps,
+        int readersMax) {
+      this.directory = directory;
+      this.devices = devices;
+      this.memories = memories;
+      this.env = env;
+      this.cache = cache;
+      this.maps = maps;
+      this.readersMax = readersMax;
+    }
 
     ExportedPoint open(ExportEntry entry, PointReader reader) throws IOException {
       ExportExecutor readers = new ExportExecutor(env, entry.name() + "/read", readersMax);

@@ -322,9 +322,22 @@ public final class FileService {
     }
   }
 
-  private record ExportMount(
-      PointExportRegistry exports, ExportInfo export, FileSystemProvider.Disk disk)
-      implements PointMountCache.MountedPoint {
+  private static final class ExportMount implements PointMountCache.MountedPoint {
+    private final PointExportRegistry exports;
+    private final ExportInfo export;
+    private final FileSystemProvider.Disk disk;
+
+    ExportMount(PointExportRegistry exports, ExportInfo export, FileSystemProvider.Disk disk) {
+      this.exports = exports;
+      this.export = export;
+      this.disk = disk;
+    }
+
+    @Override
+    public FileSystemProvider.Disk disk() {
+      return disk;
+    }
+
     @Override
     public boolean isServed() {
       return exports.isServed(export.name());

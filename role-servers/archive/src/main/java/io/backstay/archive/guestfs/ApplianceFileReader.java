@@ -22,15 +22,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Reads a file system that the appliance mounts.
- *
- * @param device its path in the appliance
- * @param subvolume the directory that counts as the root; empty for the whole file system
- */
-record ApplianceFileReader(
-    AppliancePool.Slot slot, String device, String type, Optional<String> subvolume)
-    implements FileSystemReader {
+/** Reads a file system that the appliance mounts. */
+final class ApplianceFileReader implements FileSystemReader {
   static final Set<String> TYPES = Set.of("xfs", "btrfs", "ext2", "ext3", "ext4", "ntfs", "vfat");
 
   /**
@@ -58,6 +51,27 @@ record ApplianceFileReader(
   /** The second field of an error of tar. */
   private static final Pattern FAILED_NAME =
       Pattern.compile("^tar: (\\./.*?): ", Pattern.MULTILINE);
+
+  private final AppliancePool.Slot slot;
+  private final String device;
+  private final String type;
+  private final Optional<String> subvolume;
+
+  /**
+   * @param device its path in the appliance
+   * @param subvolume the directory that counts as the root; empty for the whole file system
+   */
+  ApplianceFileReader(
+      AppliancePool.Slot slot, String device, String type, Optional<String> subvolume) {
+    this.slot = slot;
+    this.device = device;
+    this.type = type;
+    this.subvolume = subvolume;
+  }
+
+  String type() {
+    return type;
+  }
 
   static ApplianceFileReader of(AppliancePool.Slot slot, Partition partition) {
     String number = partition.name().equals(Partition.WHOLE_DISK) ? "" : partition.name();

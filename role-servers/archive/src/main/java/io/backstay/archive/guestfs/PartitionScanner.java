@@ -11,12 +11,20 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Identifies a disk's partitions and their content, using util-linux tools. */
-record PartitionScanner(ProcessSandbox sandbox, Path disk) {
+final class PartitionScanner {
   /** partx always counts in these units. */
   private static final int SECTOR_BYTES = 512;
 
   private static final int LARGE_SECTOR_BYTES = 4096;
   private static final int PARTITIONS_MAX = 256;
+
+  private final ProcessSandbox sandbox;
+  private final Path disk;
+
+  PartitionScanner(ProcessSandbox sandbox, Path disk) {
+    this.sandbox = sandbox;
+    this.disk = disk;
+  }
 
   /** A partition, and where it begins on the disk. */
   record LocatedPartition(Partition partition, long offset) {}

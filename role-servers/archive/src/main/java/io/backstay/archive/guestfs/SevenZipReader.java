@@ -30,8 +30,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /** Reads ext2 to ext4, NTFS, FAT and other file systems with 7-Zip. */
-record SevenZipReader(ProcessSandbox sandbox, String program, Path disk)
-    implements FileSystemReader {
+final class SevenZipReader implements FileSystemReader {
   static final String PACKAGE = "7zip";
 
   static final Set<String> TYPES =
@@ -62,6 +61,16 @@ record SevenZipReader(ProcessSandbox sandbox, String program, Path disk)
 
   /** Their names must fit on a command line. */
   private static final int SKIPPED_MAX = 200;
+
+  private final ProcessSandbox sandbox;
+  private final String program;
+  private final Path disk;
+
+  SevenZipReader(ProcessSandbox sandbox, String program, Path disk) {
+    this.sandbox = sandbox;
+    this.program = program;
+    this.disk = disk;
+  }
 
   /** 7-Zip does not recognise the file system. */
   static final class UnreadableException extends IOException {

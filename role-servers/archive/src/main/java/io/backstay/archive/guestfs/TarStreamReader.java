@@ -26,17 +26,28 @@ import java.util.StringTokenizer;
  * type 'x':            records "LENGTH key=value\n", which override fields of the next header
  * GNU.sparse.map:      offset,length,... of the data that follows; the rest of the file is holes
  * </pre>
- *
- * @param top the name in the archive of what is being copied
- * @param inodes of the files that have several names, by their name in the archive
  */
-record TarStreamReader(InputStream in, String top, Map<String, String> inodes) {
+final class TarStreamReader {
   private static final int BLOCK_BYTES = 512;
   private static final int NAME_BYTES = 100;
   private static final int COPY_BYTES = 1 << 18;
 
   /** Enough for the map of a file with about 400,000 holes. */
   private static final int RECORDS_BYTES_MAX = 8 << 20;
+
+  private final InputStream in;
+  private final String top;
+  private final Map<String, String> inodes;
+
+  /**
+   * @param top the name in the archive of what is being copied
+   * @param inodes of the files that have several names, by their name in the archive
+   */
+  TarStreamReader(InputStream in, String top, Map<String, String> inodes) {
+    this.in = in;
+    this.top = top;
+    this.inodes = inodes;
+  }
 
   /**
    * Skips devices and pipes.

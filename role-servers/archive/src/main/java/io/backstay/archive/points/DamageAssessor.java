@@ -21,7 +21,17 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /** A volume's known damage at this archive, as reported by operations (rules P13 and P19). */
-public record DamageAssessor(String archive, PointResolver points, DiffStoreRegistry diffStores) {
+public final class DamageAssessor {
+  private final String archive;
+  private final PointResolver points;
+  private final DiffStoreRegistry diffStores;
+
+  public DamageAssessor(String archive, PointResolver points, DiffStoreRegistry diffStores) {
+    this.archive = archive;
+    this.points = points;
+    this.diffStores = diffStores;
+  }
+
   /** Time of the newest point proven to match the source; empty if damage was found later. */
   public static Optional<Instant> lastVerifiedTime(ArchiveVolume volume) {
     return volume.checks().proven();

@@ -250,8 +250,15 @@ public final class PointResolver {
   }
 
   /** An image that contains exactly this point, without diffs. */
-  private record LeasedImage(StoredImage image, ImageReadTracker.ReadLease readLease)
-      implements PointImage {
+  private static final class LeasedImage implements PointImage {
+    private final StoredImage image;
+    private final ImageReadTracker.ReadLease readLease;
+
+    LeasedImage(StoredImage image, ImageReadTracker.ReadLease readLease) {
+      this.image = image;
+      this.readLease = readLease;
+    }
+
     @Override
     public long sizeBytes() {
       return image.sizeBytes();

@@ -22,9 +22,19 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** Summarises the restore points of volumes over a span of time (rule W8). */
-public record TimelineBuilder(String archive, PointResolver images, Instant now) {
+public final class TimelineBuilder {
   /** The length of a span whose default start would not be before its end. */
   private static final Duration SPAN_MIN = Duration.ofMinutes(1);
+
+  private final String archive;
+  private final PointResolver images;
+  private final Instant now;
+
+  public TimelineBuilder(String archive, PointResolver images, Instant now) {
+    this.archive = archive;
+    this.images = images;
+    this.now = now;
+  }
 
   /**
    * Reads each point in the span once.

@@ -22,13 +22,46 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Replaces damaged data with data from another archive (rule P19). */
-public record HealWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points,
-    Scrubber scrubber)
-    implements OperationTask<ArchiveVolume, HealRequest> {
+public final class HealWork implements OperationTask<ArchiveVolume, HealRequest> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+  private final Scrubber scrubber;
+
+  public HealWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points,
+      Scrubber scrubber) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+    this.scrubber = scrubber;
+  }
+
+  ServerContext context() {
+    return context;
+  }
+
+  VolumeMetadataStore<ArchiveVolume> store() {
+    return store;
+  }
+
+  DiffStoreRegistry diffStores() {
+    return diffStores;
+  }
+
+  PointResolver points() {
+    return points;
+  }
+
+  Scrubber scrubber() {
+    return scrubber;
+  }
+
   /** Refuses during an unfinished apply, because new data may not have its checksums yet. */
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, HealRequest work)

@@ -72,7 +72,13 @@ public final class PointVerifier {
   }
 
   /** Compares each range with the source's hash. Runs in parallel, on the reading threads. */
-  record HashCheckingSource(PointImage image) implements RangeSource {
+  static final class HashCheckingSource implements RangeSource {
+    private final PointImage image;
+
+    HashCheckingSource(PointImage image) {
+      this.image = image;
+    }
+
     @Override
     public long sizeBytes() {
       return image.sizeBytes();

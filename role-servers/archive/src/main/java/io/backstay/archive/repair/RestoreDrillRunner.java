@@ -23,11 +23,22 @@ import java.time.Duration;
  * Restores a point to a file in the archive's own directory, reads the file back and deletes it
  * (rule P17). Only drills use this file name. After a crash, the next attempt replaces the file and
  * starts over, so the timing always covers a complete restore.
- *
- * @param directory the volume's directory, or its cache if the archive has a pool
  */
-public record RestoreDrillRunner(ServerContext context, Directory directory, Point point) {
+public final class RestoreDrillRunner {
   static final String FILE = "drill.raw";
+
+  private final ServerContext context;
+  private final Directory directory;
+  private final Point point;
+
+  /**
+   * @param directory the volume's directory, or its cache if the archive has a pool
+   */
+  public RestoreDrillRunner(ServerContext context, Directory directory, Point point) {
+    this.context = context;
+    this.directory = directory;
+    this.point = point;
+  }
 
   public WorkResult.Drilled run(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {

@@ -18,12 +18,39 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 
 /** Proves that the source has the same data as a point (rule P13). The ledger keeps the result. */
-public record VerifySourceWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points)
-    implements OperationTask<ArchiveVolume, VerifySourceRequest> {
+public final class VerifySourceWork implements OperationTask<ArchiveVolume, VerifySourceRequest> {
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+
+  public VerifySourceWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+  }
+
+  ServerContext context() {
+    return context;
+  }
+
+  VolumeMetadataStore<ArchiveVolume> store() {
+    return store;
+  }
+
+  DiffStoreRegistry diffStores() {
+    return diffStores;
+  }
+
+  PointResolver points() {
+    return points;
+  }
+
   @Override
   public ArchiveVolume admit(
       ArchiveVolume before, Command.StartOperation start, VerifySourceRequest work)

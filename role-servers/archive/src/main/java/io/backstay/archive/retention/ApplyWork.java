@@ -39,8 +39,15 @@ import java.util.Optional;
  * (rule X9). Earlier points are lost as soon as the work begins, because the image is changed in
  * place. If an apply is interrupted, the next apply resumes it.
  */
-public record ApplyWork(ArchiveContext archive, RemovalValidator validator)
-    implements OperationTask<ArchiveVolume, Work.Apply> {
+public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply> {
+  private final ArchiveContext archive;
+  private final RemovalValidator validator;
+
+  public ApplyWork(ArchiveContext archive, RemovalValidator validator) {
+    this.archive = archive;
+    this.validator = validator;
+  }
+
   /**
    * Before any byte of the image is changed, a single metadata write records the apply, the loss of
    * the earlier points and the ledger entry.

@@ -42,21 +42,40 @@ import java.util.function.LongPredicate;
  * An interruption is harmless: only unwanted points have been removed, and the next run decides
  * afresh.
  */
-public record RetainWork(
-    ServerContext context,
-    VolumeMetadataStore<ArchiveVolume> store,
-    DiffStoreRegistry diffStores,
-    PointResolver points,
-    RemovalValidator validator,
-    MergeWork mergeWork,
-    ApplyWork applyWork,
-    RetentionLocker locks)
-    implements OperationTask<ArchiveVolume, Work.Retain> {
+public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retain> {
   private static final List<String> NO_POLICY = List.of("no retention policy is set");
   private static final List<String> DELETED = List.of("deleted, but can still be undeleted");
 
   /** The retry delay if other points still need a deleted point's data. */
   private static final Duration LATER = Duration.ofDays(1);
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffStoreRegistry diffStores;
+  private final PointResolver points;
+  private final RemovalValidator validator;
+  private final MergeWork mergeWork;
+  private final ApplyWork applyWork;
+  private final RetentionLocker locks;
+
+  public RetainWork(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffStoreRegistry diffStores,
+      PointResolver points,
+      RemovalValidator validator,
+      MergeWork mergeWork,
+      ApplyWork applyWork,
+      RetentionLocker locks) {
+    this.context = context;
+    this.store = store;
+    this.diffStores = diffStores;
+    this.points = points;
+    this.validator = validator;
+    this.mergeWork = mergeWork;
+    this.applyWork = applyWork;
+    this.locks = locks;
+  }
 
   /**
    * Decides whether to keep each point, including deleted points.

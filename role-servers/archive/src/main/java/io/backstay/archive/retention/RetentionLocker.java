@@ -15,7 +15,15 @@ import java.util.List;
  * Points that cannot be removed before a given time (rule T1). A lock is a hold that cannot be
  * released. Locks are stored with the volume, so a new policy does not lift them.
  */
-public record RetentionLocker(ServerContext context, PointResolver points) {
+public final class RetentionLocker {
+  private final ServerContext context;
+  private final PointResolver points;
+
+  public RetentionLocker(ServerContext context, PointResolver points) {
+    this.context = context;
+    this.points = points;
+  }
+
   /**
    * Adds the locks that the current policy requires. Call this in the transaction that destroys
    * points, so that a new point cannot be removed before it is locked.

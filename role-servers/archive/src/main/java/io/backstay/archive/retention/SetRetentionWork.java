@@ -11,8 +11,15 @@ import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Command;
 
 /** Stores a new retention policy that an operator signed (rule T1). */
-public record SetRetentionWork(Env env, RemovalValidator validator)
-    implements OperationTask<ArchiveVolume, Work.SetRetention> {
+public final class SetRetentionWork implements OperationTask<ArchiveVolume, Work.SetRetention> {
+  private final Env env;
+  private final RemovalValidator validator;
+
+  public SetRetentionWork(Env env, RemovalValidator validator) {
+    this.env = env;
+    this.validator = validator;
+  }
+
   @Override
   public ArchiveVolume admit(
       ArchiveVolume before, Command.StartOperation start, Work.SetRetention set)

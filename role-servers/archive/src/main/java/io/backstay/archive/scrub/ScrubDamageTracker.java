@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * metadata as a failed verification, so that backups and recoveries take it into account ({@link
  * DamageAssessor}). Damage that is found again is not new, so it does not start another repair.
  */
-record ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
+final class ScrubDamageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(ScrubDamageTracker.class);
 
   /** For each volume. Further damage counts as new once in each pass. */
@@ -41,6 +41,14 @@ record ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
   private static final int NAMED_MAX = 10;
 
   private static final String OPERATION = "scrub-";
+
+  private final ArchiveContext archive;
+  private final ScrubStateStore state;
+
+  ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
+    this.archive = archive;
+    this.state = state;
+  }
 
   /** Replaces what is known about the part of a volume that has just been read. */
   void recordScan(String volume, Predicate<DamageLocation> part, List<DamageLocation> found)

@@ -12,10 +12,8 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * The thread that writes durable log to the data device, in log order, so that the newest write
  * wins where writes overlap (rule L4). A discard is written as zeroes (rule L7).
- *
- * @param applyLock while a reader holds this lock, the data device does not change
  */
-record LogApplier(LogTail tail, BlockDevice data, ReentrantLock applyLock) implements Runnable {
+final class LogApplier implements Runnable {
   private static final Duration IDLE_WAIT = Duration.ofSeconds(10);
 
   /**
@@ -29,6 +27,19 @@ record LogApplier(LogTail tail, BlockDevice data, ReentrantLock applyLock) imple
   private static final int ENTRIES_MAX = 64;
 
   private static final long BYTES_MAX = 1 << 20;
+
+  private final LogTail tail;
+  private final BlockDevice data;
+  private final ReentrantLock applyLock;
+
+  /**
+   * @param applyLock while a reader holds this lock, the data device does not change
+   */
+  LogApplier(LogTail tail, BlockDevice data, ReentrantLock applyLock) {
+    this.tail = tail;
+    this.data = data;
+    this.applyLock = applyLock;
+  }
 
   @Override
   public void run() {

@@ -15,8 +15,20 @@ import org.slf4j.LoggerFactory;
  * the log. The tail is read first: any data evicted from it in the meantime is already on the data
  * device.
  */
-record LoggedVolumeReader(String volume, LogTail tail, BlockDevice data, Env env) {
+final class LoggedVolumeReader {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedVolumeReader.class);
+
+  private final String volume;
+  private final LogTail tail;
+  private final BlockDevice data;
+  private final Env env;
+
+  LoggedVolumeReader(String volume, LogTail tail, BlockDevice data, Env env) {
+    this.volume = volume;
+    this.tail = tail;
+    this.data = data;
+    this.env = env;
+  }
 
   /** See {@link Export#read}. */
   int read(long offset, ByteBuffer into, Export.Callback callback) {

@@ -22,9 +22,21 @@ import java.io.IOException;
  * <p>The new part is filled with zeroes even if another program enlarged the device, because that
  * part may contain arbitrary data. The archives also zero-fill the new part of their images.
  */
-record VolumeResizer(String volume, LogDevice log, BlockDevice data, Checkpointer checkpointer) {
+final class VolumeResizer {
   /** Bytes zeroed in one step. Stopping the volume waits for the current step to finish. */
   private static final long CLEAR_BYTES = 1 << 30;
+
+  private final String volume;
+  private final LogDevice log;
+  private final BlockDevice data;
+  private final Checkpointer checkpointer;
+
+  VolumeResizer(String volume, LogDevice log, BlockDevice data, Checkpointer checkpointer) {
+    this.volume = volume;
+    this.log = log;
+    this.data = data;
+    this.checkpointer = checkpointer;
+  }
 
   long sizeBytes() {
     return log.superSector().volumeSectors() * LogLayout.SECTOR_BYTES;
