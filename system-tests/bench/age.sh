@@ -6,7 +6,7 @@ at="--dir $work/group"
 mapfile -t aged_volumes < <(seq -f 'old%g' "$volumes")
 
 # The generator and the model are test code.
-aged() { (run_from system-tests io.backstay.proof.AgedVolumeGenerator "$@"); }
+aged() { (run_from system-tests io.backstay.e2e.AgedVolumeGenerator "$@"); }
 
 heap_of_a0() { heaps | grep ' a0:'; }
 

@@ -1,6 +1,6 @@
 package io.backstay.activity;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;

@@ -2,7 +2,7 @@ package io.backstay.activity;
 
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.temporal.activity.Activity;

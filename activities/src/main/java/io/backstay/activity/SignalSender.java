@@ -1,6 +1,6 @@
 package io.backstay.activity;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.activity.ActivityInfo;
 import io.temporal.client.WorkflowClient;

@@ -1,6 +1,6 @@
 package io.backstay.activity;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.temporal.activity.ActivityExecutionContext;
 import java.time.Duration;

@@ -2,10 +2,10 @@ package io.backstay.activity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.seam.WakeSignal;
-import io.backstay.twin.AdjustedTimeoutSignal;
+import io.backstay.fake.AdjustedTimeoutSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -1,5 +1,6 @@
 package io.backstay.activity;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogVersion;
@@ -13,8 +14,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;

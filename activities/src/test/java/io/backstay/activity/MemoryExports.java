@@ -2,7 +2,7 @@ package io.backstay.activity;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportInfo;
 import io.backstay.wire.Reply;

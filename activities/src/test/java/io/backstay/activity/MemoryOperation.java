@@ -1,11 +1,11 @@
 package io.backstay.activity;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.WaitReason;
 import io.backstay.model.WorkResult;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Command;
 import java.time.Instant;
 import java.util.Optional;

@@ -1,13 +1,13 @@
 package io.backstay.activity;
 
 import io.backstay.dqlite.DqliteCommandHandler;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.PoolWork;
 import io.backstay.model.WaitReason;
-import io.backstay.seam.DeviceInfo;
-import io.backstay.seam.Env;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.DeviceInfo;
+import io.backstay.platform.Env;
 import io.backstay.wire.*;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubInfo;

@@ -4,7 +4,7 @@ import io.backstay.model.*;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.*;
 import io.backstay.wire.ReplyLogInfoBuilder;
 import io.backstay.wire.ScrubInfo;

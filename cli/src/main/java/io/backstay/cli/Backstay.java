@@ -54,7 +54,7 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.host.group.Version;
 import io.backstay.host.join.InvitationCode;
 import io.backstay.net.NettyNetwork;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
 import java.io.PrintWriter;

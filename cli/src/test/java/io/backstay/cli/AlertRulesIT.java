@@ -1,7 +1,7 @@
 package io.backstay.cli;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.nbd.NbdTools;
-import io.backstay.twin.Prerequisites;
 import org.junit.jupiter.api.Test;
 
 /** {@link ServingCommandsIT} checks that real servers expose the metrics that the rules use. */

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.HelpPage;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

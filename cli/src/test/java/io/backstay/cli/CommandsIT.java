@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.Await;
+import io.backstay.fake.Prerequisites;
+import io.backstay.fake.SchemaValidator;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.Env;
-import io.backstay.twin.Await;
-import io.backstay.twin.Prerequisites;
-import io.backstay.twin.SchemaValidator;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.restore.RestoreWorkflow;

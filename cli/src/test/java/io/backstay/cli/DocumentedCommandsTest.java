@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.twin.SchemaValidator;
+import io.backstay.fake.SchemaValidator;
 import io.backstay.wire.Cbor;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.PackBuilder;

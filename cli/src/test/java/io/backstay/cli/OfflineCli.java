@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.command.Shell;
-import io.backstay.seam.Env;
-import io.backstay.twin.SchemaValidator;
+import io.backstay.fake.SchemaValidator;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

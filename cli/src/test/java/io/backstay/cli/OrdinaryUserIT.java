@@ -3,11 +3,11 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.Prerequisites;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.supervisor.GroupController;
-import io.backstay.seam.Env;
-import io.backstay.twin.Prerequisites;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.File;
 import java.io.IOException;

@@ -6,15 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.fake.Await;
+import io.backstay.fake.Prerequisites;
+import io.backstay.fake.SchemaValidator;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.ServerRecord;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
-import io.backstay.twin.Await;
-import io.backstay.twin.Prerequisites;
-import io.backstay.twin.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.RandomAccessFile;

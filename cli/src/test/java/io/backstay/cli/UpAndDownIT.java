@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.Await;
+import io.backstay.fake.Prerequisites;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.FixedClockEnv;
-import io.backstay.twin.Await;
-import io.backstay.twin.Prerequisites;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

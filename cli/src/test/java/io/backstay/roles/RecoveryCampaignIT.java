@@ -10,7 +10,7 @@ import io.backstay.diagnosis.RemedyChoice;
 import io.backstay.diagnosis.RemedySelector;
 import io.backstay.diagnosis.VolumeCopy;
 import io.backstay.diagnosis.VolumeCopy.Kind;
-import io.backstay.twin.CaseSampler;
+import io.backstay.fake.CaseSampler;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -3,7 +3,6 @@ package io.backstay.client;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.file.FileClient;
-import io.backstay.client.machine.VmClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;
@@ -16,6 +15,7 @@ import io.backstay.client.status.BucketClient;
 import io.backstay.client.status.CatalogClient;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.StatusClient;
+import io.backstay.client.vm.VmClient;
 import io.backstay.client.volume.VolumeClient;
 
 /**

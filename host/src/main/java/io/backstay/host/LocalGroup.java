@@ -30,7 +30,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalClientConfig;

@@ -11,7 +11,7 @@ import io.backstay.host.group.GroupSetup;
 import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.host.join.InvitationCode;
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.backstay.device;
 
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.Env;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.DeviceProvider;
+import io.backstay.platform.DeviceProvider;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.DeviceStack;
+import io.backstay.platform.DeviceStack;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

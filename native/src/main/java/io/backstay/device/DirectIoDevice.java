@@ -1,8 +1,8 @@
 package io.backstay.device;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.DeviceProvider.CacheMode;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.DeviceProvider.CacheMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

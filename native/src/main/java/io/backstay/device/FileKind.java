@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

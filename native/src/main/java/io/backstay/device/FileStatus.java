@@ -37,7 +37,7 @@ record FileStatus(
         ((FileTime) stat.get("ctime")).toInstant());
   }
 
-  /** As in {@link io.backstay.seam.DeviceInfo}. */
+  /** As in {@link io.backstay.platform.DeviceInfo}. */
   String identity() {
     return kind == FileKind.FILE ? device + ":" + inode : blockDevice;
   }

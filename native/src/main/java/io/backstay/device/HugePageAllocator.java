@@ -1,7 +1,7 @@
 package io.backstay.device;
 
 import com.sun.jna.Pointer;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import java.io.IOException;
 import java.lang.ref.Cleaner;
 import java.nio.ByteBuffer;

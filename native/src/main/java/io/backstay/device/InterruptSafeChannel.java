@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.NoSpaceException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

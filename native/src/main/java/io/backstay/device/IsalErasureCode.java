@@ -6,7 +6,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.ErasureCode;
+import io.backstay.platform.ErasureCode;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;

@@ -1,15 +1,15 @@
 package io.backstay.device;
 
 import io.backstay.device.DirectIoDevice.Access;
-import io.backstay.seam.BlankDeviceProbe;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceInfo;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.DeviceStack;
-import io.backstay.seam.Env;
-import io.backstay.seam.InUseException;
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.BlankDeviceProbe;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceInfo;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.DeviceStack;
+import io.backstay.platform.Env;
+import io.backstay.platform.InUseException;
+import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;

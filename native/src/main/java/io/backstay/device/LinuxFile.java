@@ -1,8 +1,8 @@
 package io.backstay.device;
 
-import io.backstay.seam.InUseException;
-import io.backstay.seam.NoSpaceException;
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.InUseException;
+import io.backstay.platform.NoSpaceException;
+import io.backstay.platform.UnusablePathException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

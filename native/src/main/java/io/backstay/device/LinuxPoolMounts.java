@@ -1,8 +1,8 @@
 package io.backstay.device;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.PoolMounts;
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.Directory;
+import io.backstay.platform.PoolMounts;
+import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

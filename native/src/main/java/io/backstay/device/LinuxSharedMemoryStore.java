@@ -1,8 +1,8 @@
 package io.backstay.device;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.SharedMemory;
-import io.backstay.seam.SharedMemoryStore;
+import io.backstay.platform.Directory;
+import io.backstay.platform.SharedMemory;
+import io.backstay.platform.SharedMemoryStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.SharedMemory;
+import io.backstay.platform.SharedMemory;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.backstay.device;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.Directory;
+import io.backstay.platform.UnusablePathException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.seam.InUseException;
+import io.backstay.platform.InUseException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

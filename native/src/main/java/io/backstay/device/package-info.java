@@ -1,7 +1,7 @@
 /**
- * The Linux implementations of {@link io.backstay.seam.BlockDevice}, {@link
- * io.backstay.seam.DeviceProvider} and {@link io.backstay.seam.Directory}: direct IO, sparse files,
- * block devices, reflinks and change detection. All system calls that the JDK lacks are in {@code
- * Syscalls}.
+ * The Linux implementations of {@link io.backstay.platform.BlockDevice}, {@link
+ * io.backstay.platform.DeviceProvider} and {@link io.backstay.platform.Directory}: direct IO,
+ * sparse files, block devices, reflinks and change detection. All system calls that the JDK lacks
+ * are in {@code Syscalls}.
  */
 package io.backstay.device;

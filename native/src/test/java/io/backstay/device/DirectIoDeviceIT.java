@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.backstay.device.DirectIoDevice.Access;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BlockDeviceContract;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.DeviceProvider.CacheMode;
-import io.backstay.seam.Env;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BlockDeviceContract;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.DeviceProvider.CacheMode;
+import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

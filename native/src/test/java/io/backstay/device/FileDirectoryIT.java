@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.DirectoryContract;
-import io.backstay.seam.InodeCounts;
+import io.backstay.platform.Directory;
+import io.backstay.platform.DirectoryContract;
+import io.backstay.platform.InodeCounts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,8 +3,8 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.SharedMemory;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.SharedMemory;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;

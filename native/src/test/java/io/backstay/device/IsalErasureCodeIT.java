@@ -3,10 +3,10 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.JavaErasureCode;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.ErasureCode;
-import io.backstay.twin.JavaErasureCode;
+import io.backstay.platform.ErasureCode;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Random;

@@ -3,11 +3,11 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.DeviceStack;
-import io.backstay.seam.Directory;
-import io.backstay.seam.PoolMounts;
-import io.backstay.seam.UnusablePathException;
-import io.backstay.twin.TmpfsDisks;
+import io.backstay.fake.TmpfsDisks;
+import io.backstay.platform.DeviceStack;
+import io.backstay.platform.Directory;
+import io.backstay.platform.PoolMounts;
+import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

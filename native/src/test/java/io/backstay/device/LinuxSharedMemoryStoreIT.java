@@ -3,8 +3,8 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.backstay.seam.SharedMemoryStore;
-import io.backstay.seam.SharedMemoryStoreContract;
+import io.backstay.platform.SharedMemoryStore;
+import io.backstay.platform.SharedMemoryStoreContract;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.backstay.device;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.UnusablePathException;
+import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;

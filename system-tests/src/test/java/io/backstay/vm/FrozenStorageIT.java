@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
 import io.backstay.device.ProgramRunner;
+import io.backstay.fake.Await;
+import io.backstay.fake.Prerequisites;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.twin.Await;
-import io.backstay.twin.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.fake.Await;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.twin.Await;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;

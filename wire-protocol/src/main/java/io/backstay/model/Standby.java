@@ -1,6 +1,6 @@
 package io.backstay.model;
 
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import java.util.Objects;
 
 /**

@@ -1,6 +1,6 @@
 package io.backstay.model;
 
-import io.backstay.seam.DeviceProvider;
+import io.backstay.platform.DeviceProvider;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;

@@ -1,7 +1,7 @@
 package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Instant;
 import java.util.List;

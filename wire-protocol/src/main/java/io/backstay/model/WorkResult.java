@@ -2,7 +2,7 @@ package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.backstay.wire;
 
-import io.backstay.seam.InodeCounts;
+import io.backstay.platform.InodeCounts;
 import java.util.Optional;
 
 /**

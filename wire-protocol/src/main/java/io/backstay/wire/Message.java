@@ -13,7 +13,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
-import io.backstay.seam.ChangeStamp;
+import io.backstay.platform.ChangeStamp;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;

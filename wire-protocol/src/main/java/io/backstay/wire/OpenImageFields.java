@@ -2,7 +2,7 @@ package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Point;
-import io.backstay.seam.ChangeStamp;
+import io.backstay.platform.ChangeStamp;
 import java.time.Instant;
 import java.util.Optional;
 

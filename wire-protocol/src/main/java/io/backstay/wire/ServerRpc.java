@@ -1,7 +1,7 @@
 package io.backstay.wire;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

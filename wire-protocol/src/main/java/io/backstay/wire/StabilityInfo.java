@@ -1,6 +1,6 @@
 package io.backstay.wire;
 
-import io.backstay.seam.TaskFailure;
+import io.backstay.platform.TaskFailure;
 import java.time.Instant;
 import java.util.List;
 

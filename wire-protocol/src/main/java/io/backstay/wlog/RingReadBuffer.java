@@ -1,6 +1,6 @@
 package io.backstay.wlog;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.CaseSampler;
+import io.backstay.fake.CaseSampler;
 import io.backstay.wlog.PackReader.PaddingMode;
 import io.backstay.wlog.RedoScanner.Result;
 import io.backstay.wlog.RedoScanner.TornPack;

@@ -5,7 +5,7 @@ import io.backstay.activity.TemporalOutageDetector;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.CatalogView;

@@ -1,7 +1,7 @@
 package io.backstay.planning;
 
 import io.backstay.activity.TemporalOutageDetector;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.workflow.recovery.RecoveryAction;
 import io.backstay.workflow.recovery.RecoveryPlan;
 import io.temporal.activity.Activity;

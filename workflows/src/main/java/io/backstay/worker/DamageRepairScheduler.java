@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ScrubInfo;

@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.workflow.placement.NewCopyPolicy;

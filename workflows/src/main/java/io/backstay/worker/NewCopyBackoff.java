@@ -1,8 +1,8 @@
 package io.backstay.worker;
 
+import io.backstay.platform.Env;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.policy.DurationFormatter;
-import io.backstay.seam.Env;
-import io.backstay.seam.ExponentialBackoff;
 import io.backstay.wire.ReplicaRepairInfo.Reason;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.placement.NewCopiesWorkflow;

@@ -5,7 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.planning.NewCopyPlanner;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.ReplicaRepairInfo;

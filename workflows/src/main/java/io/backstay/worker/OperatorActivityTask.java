@@ -1,8 +1,8 @@
 package io.backstay.worker;
 
 import com.google.protobuf.ByteString;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
 import io.backstay.workflow.core.RunPayloads;
 import io.backstay.workflow.recovery.OperatorActivities;
 import io.backstay.workflow.recovery.OperatorActivities.RepairResult;

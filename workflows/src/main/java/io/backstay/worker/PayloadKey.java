@@ -3,7 +3,7 @@ package io.backstay.worker;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.protobuf.ByteString;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.grpc.Status;
 import io.temporal.api.common.v1.Payload;
 import java.io.IOException;

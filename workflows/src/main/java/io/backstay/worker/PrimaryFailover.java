@@ -7,7 +7,7 @@ import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.planning.NewCopyPlanner;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

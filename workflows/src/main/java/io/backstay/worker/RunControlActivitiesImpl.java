@@ -2,9 +2,9 @@ package io.backstay.worker;
 
 import io.backstay.activity.TemporalOutageDetector;
 import io.backstay.model.BackstayException;
+import io.backstay.platform.Env;
 import io.backstay.policy.BatchRunId;
 import io.backstay.policy.RunQueue;
-import io.backstay.seam.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunControlActivities;

@@ -6,7 +6,7 @@ import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.ExecutionInfo;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.RunPayloads;
 import io.grpc.Status;

@@ -3,7 +3,7 @@ package io.backstay.worker;
 import com.google.protobuf.Timestamp;
 import io.backstay.activity.ExecutionInfo;
 import io.backstay.model.StuckRun;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.RunAttributes;
 import io.grpc.Status;

@@ -2,10 +2,10 @@ package io.backstay.worker;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.OpenRun;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
+import io.backstay.platform.WakeSignal;
 import io.backstay.policy.Plan;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.WakeSignal;
 import io.backstay.wire.Cbor;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.common.interceptors.ActivityInboundCallsInterceptor;

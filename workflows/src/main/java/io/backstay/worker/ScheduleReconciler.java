@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
 import io.temporal.api.schedule.v1.Schedule;

@@ -5,7 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Reservation;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.RunInput;

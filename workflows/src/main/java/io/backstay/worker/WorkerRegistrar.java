@@ -25,7 +25,7 @@ import io.backstay.planning.StandbyPlanActivitiesImpl;
 import io.backstay.planning.VerificationPlanActivitiesImpl;
 import io.backstay.planning.VmPlanActivitiesImpl;
 import io.backstay.planning.VolumePlanActivitiesImpl;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.UnknownWorkflow;

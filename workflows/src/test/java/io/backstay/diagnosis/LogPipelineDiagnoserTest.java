@@ -2,13 +2,13 @@ package io.backstay.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;

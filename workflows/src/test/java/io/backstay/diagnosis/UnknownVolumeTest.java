@@ -3,8 +3,8 @@ package io.backstay.diagnosis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.VolumeKind;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Map;

@@ -3,6 +3,7 @@ package io.backstay.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
@@ -12,7 +13,6 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.RecordFixtures;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
@@ -16,8 +17,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.seam.DeviceInfo;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.DeviceInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.backup.FullBackupPlan;

@@ -2,6 +2,7 @@ package io.backstay.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
@@ -10,8 +11,7 @@ import io.backstay.model.VmDisk;
 import io.backstay.model.VmInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.SourceIdentity;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.volume.SetVolumePlan;

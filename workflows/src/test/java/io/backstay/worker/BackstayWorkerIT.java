@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.TemporalRunLiveness;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.serviceclient.WorkflowServiceStubs;

@@ -3,8 +3,8 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.Status;

@@ -3,10 +3,10 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers.CallHook;
+import io.backstay.fake.CaseSampler;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.CaseSampler;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.core.RunInput;

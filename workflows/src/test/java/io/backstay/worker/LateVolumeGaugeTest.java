@@ -2,6 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.GroupHistory;
@@ -16,8 +18,6 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.OverdueChecker;
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -2,15 +2,15 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.seam.WakeSignal;
-import io.backstay.twin.ManualEnv;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Command;
 import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.wire.ReplicaRepairInfo.Reason;

@@ -2,8 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.ManualEnv;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;

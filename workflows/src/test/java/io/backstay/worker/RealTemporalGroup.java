@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;

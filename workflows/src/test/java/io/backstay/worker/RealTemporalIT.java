@@ -3,13 +3,13 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.StuckRun;
-import io.backstay.seam.Env;
-import io.backstay.twin.Prerequisites;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import io.backstay.wire.Command;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflow;

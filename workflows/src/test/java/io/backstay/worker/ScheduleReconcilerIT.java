@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.util.Timestamps;
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.BackstayException;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.Recurrence;
-import io.backstay.twin.Prerequisites;
 import io.temporal.api.workflowservice.v1.DescribeScheduleResponse;
 import io.temporal.api.workflowservice.v1.ListScheduleMatchingTimesRequest;
 import io.temporal.api.workflowservice.v1.ListScheduleMatchingTimesResponse;

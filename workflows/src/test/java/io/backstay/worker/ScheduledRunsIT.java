@@ -2,13 +2,13 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.Recurrence;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.Prerequisites;
 import io.temporal.client.schedules.ScheduleActionResult;
 import io.temporal.client.schedules.ScheduleClient;
 import io.temporal.client.schedules.ScheduleClientOptions;

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Names that are stored, signed or used by scripts. New ones may be added, but none may be renamed
- * or removed. {@code -Dbackstay.write=true} adds new names to {@code lasting-names.txt}.
+ * or removed. {@code -Dbackstay.write=true} adds new names to {@code stable-names.txt}.
  */
 class StableNamesTest {
   @Test
@@ -49,7 +49,7 @@ class StableNamesTest {
     now.put("findings", externalNames(Problem.Kind.values()));
     Path file =
         Path.of(System.getProperty("backstay.root", ".."))
-            .resolve("workflows/src/test/resources/lasting-names.txt");
+            .resolve("workflows/src/test/resources/stable-names.txt");
     for (String line : Files.readAllLines(file)) {
       String[] names = line.split(": ");
       assertThat(now.get(names[0])).as(names[0]).contains(names[1].split(" "));

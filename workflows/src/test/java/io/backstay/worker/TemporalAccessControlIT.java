@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.Pem;
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Env;
-import io.backstay.twin.Prerequisites;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.net.URI;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.restore.RestoreWorkflow;

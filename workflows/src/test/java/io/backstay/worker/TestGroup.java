@@ -14,7 +14,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Standby;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.planning.GroupDiagnoser;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.RunAttributes;
 import io.backstay.workflow.core.RunInput;

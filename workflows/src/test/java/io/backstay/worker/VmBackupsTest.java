@@ -2,8 +2,8 @@ package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.SourceIdentity;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;

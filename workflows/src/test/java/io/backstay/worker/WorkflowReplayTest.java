@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.twin.CaseSampler;
+import io.backstay.fake.CaseSampler;
 import io.backstay.wire.Cbor;
 import io.temporal.common.WorkflowExecutionHistory;
 import io.temporal.testing.TestWorkflowEnvironment;

@@ -16,7 +16,7 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Reply;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ServerUser;
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;

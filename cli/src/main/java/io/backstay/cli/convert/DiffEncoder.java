@@ -6,7 +6,7 @@ import io.backstay.diff.IndexedDiffWriter;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import io.backstay.diff.MergingDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;

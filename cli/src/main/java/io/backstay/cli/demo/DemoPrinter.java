@@ -6,7 +6,7 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.run.RunProgress;
 import io.backstay.client.run.ThroughputMeter;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.PrintStream;
 import java.util.Locale;
 import java.util.Optional;

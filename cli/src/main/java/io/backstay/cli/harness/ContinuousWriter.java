@@ -1,7 +1,7 @@
 package io.backstay.cli.harness;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -13,7 +13,7 @@ import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,7 +4,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.worker.TemporalClientConfig;
 import io.grpc.Server;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;

@@ -6,7 +6,7 @@ import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

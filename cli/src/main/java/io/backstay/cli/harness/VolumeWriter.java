@@ -2,7 +2,7 @@ package io.backstay.cli.harness;
 
 import io.backstay.cli.harness.ContinuousWriter.AcknowledgedWrite;
 import io.backstay.nbd.NbdClient;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

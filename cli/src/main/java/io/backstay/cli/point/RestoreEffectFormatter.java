@@ -4,8 +4,8 @@ import io.backstay.cli.command.DryRunFormatter;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.point.InPlaceRestorePreview;
 import io.backstay.client.point.RestorePreview;
+import io.backstay.platform.DeviceInfo;
 import io.backstay.policy.PointSource;
-import io.backstay.seam.DeviceInfo;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -5,7 +5,7 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.point.PointClient;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import java.time.ZoneOffset;

@@ -4,7 +4,7 @@ import io.backstay.authority.Pem;
 import io.backstay.gateway.Gateway;
 import io.backstay.model.BackstayException;
 import io.backstay.model.WebAddress;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;

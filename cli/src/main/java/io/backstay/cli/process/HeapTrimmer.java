@@ -1,7 +1,7 @@
 package io.backstay.cli.process;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
 import java.time.Duration;
 
 /**

@@ -14,7 +14,7 @@ import io.backstay.host.group.GroupSetup;
 import io.backstay.model.BackstayException;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Cbor;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.cli.terminal.UnitFormat;
-import io.backstay.client.machine.RestoreVmRequest;
+import io.backstay.client.vm.RestoreVmRequest;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;

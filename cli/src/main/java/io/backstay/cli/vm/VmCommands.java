@@ -4,7 +4,7 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
-import io.backstay.client.machine.VmClient;
+import io.backstay.client.vm.VmClient;
 import io.backstay.model.VmInfo;
 import java.util.ArrayList;
 import java.util.List;

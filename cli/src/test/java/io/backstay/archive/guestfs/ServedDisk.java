@@ -3,7 +3,7 @@ package io.backstay.archive.guestfs;
 import io.backstay.archive.files.FileSystemProvider;
 import io.backstay.client.file.FileExtractor;
 import io.backstay.device.ProgramRunner;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

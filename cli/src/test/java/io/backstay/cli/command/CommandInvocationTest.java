@@ -8,7 +8,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;

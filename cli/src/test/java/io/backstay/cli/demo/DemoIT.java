@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.fake.Prerequisites;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.twin.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

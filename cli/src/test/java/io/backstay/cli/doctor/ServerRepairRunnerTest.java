@@ -13,7 +13,7 @@ import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.planning.GroupRecoveryPlanner;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.PoolInfo;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
-import io.backstay.twin.SchemaValidator;
+import io.backstay.fake.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

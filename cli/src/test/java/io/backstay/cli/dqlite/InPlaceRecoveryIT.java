@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Prerequisites;
+import io.backstay.fake.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.InProcessCli;
 import io.backstay.cli.harness.CliResult;
-import io.backstay.twin.CaseSampler;
+import io.backstay.fake.CaseSampler;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -8,7 +8,7 @@ import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

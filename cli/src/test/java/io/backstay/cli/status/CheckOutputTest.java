@@ -10,7 +10,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.twin.SchemaValidator;
+import io.backstay.fake.SchemaValidator;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
 import java.time.Instant;

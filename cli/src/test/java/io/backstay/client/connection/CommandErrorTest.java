@@ -6,7 +6,7 @@ import io.backstay.cli.terminal.Output;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.wire.UnreachableException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;

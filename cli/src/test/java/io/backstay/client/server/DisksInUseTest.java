@@ -12,7 +12,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportInfo;

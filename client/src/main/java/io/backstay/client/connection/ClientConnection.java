@@ -1,7 +1,7 @@
 package io.backstay.client.connection;
 
 import io.backstay.authority.Signer;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalRunClient;

@@ -3,7 +3,7 @@ package io.backstay.client.console;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;

@@ -10,7 +10,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -1,8 +1,8 @@
 package io.backstay.client.recovery;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.io.IOException;
 import java.time.Duration;

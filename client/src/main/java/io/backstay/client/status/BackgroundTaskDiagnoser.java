@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.model.Role;
-import io.backstay.seam.TaskFailure;
+import io.backstay.platform.TaskFailure;
 import io.backstay.wire.Reply;
 import java.util.ArrayList;
 import java.util.List;

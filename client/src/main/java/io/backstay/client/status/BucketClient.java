@@ -8,7 +8,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Command;

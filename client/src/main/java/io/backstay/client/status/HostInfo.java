@@ -9,7 +9,7 @@ import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.seam.TaskFailure;
+import io.backstay.platform.TaskFailure;
 import io.backstay.wire.CrashSeries;
 import io.backstay.wire.Peer;
 import java.time.Instant;

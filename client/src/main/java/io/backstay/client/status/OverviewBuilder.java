@@ -10,7 +10,7 @@ import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.seam.DeviceProvider;
+import io.backstay.platform.DeviceProvider;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;

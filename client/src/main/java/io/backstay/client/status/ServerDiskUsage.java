@@ -1,9 +1,9 @@
 package io.backstay.client.status;
 
 import io.backstay.model.Role;
+import io.backstay.platform.InodeCounts;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.Plan;
-import io.backstay.seam.InodeCounts;
 import io.backstay.wire.DiskInfo;
 import java.time.Duration;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.ServerRecord;
 import io.backstay.planning.GroupDiagnoser;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;

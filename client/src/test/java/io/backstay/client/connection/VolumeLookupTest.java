@@ -3,12 +3,12 @@ package io.backstay.client.connection;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.GroupHistory;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -9,7 +9,7 @@ import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OpenRun;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;

@@ -2,11 +2,11 @@ package io.backstay.client.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;

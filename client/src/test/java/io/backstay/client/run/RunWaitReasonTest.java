@@ -8,7 +8,7 @@ import io.backstay.activity.ApplicationFailures;
 import io.backstay.client.connection.RunWaitReason;
 import io.backstay.model.OperationKind;
 import io.backstay.model.WaitReason;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

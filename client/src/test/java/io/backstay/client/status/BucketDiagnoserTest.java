@@ -3,6 +3,7 @@ package io.backstay.client.status;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
@@ -10,7 +11,6 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;

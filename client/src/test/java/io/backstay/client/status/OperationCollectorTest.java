@@ -2,6 +2,7 @@ package io.backstay.client.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RequestingRun;
@@ -9,7 +10,6 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.WaitReason;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

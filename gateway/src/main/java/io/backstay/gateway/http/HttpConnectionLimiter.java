@@ -2,7 +2,7 @@ package io.backstay.gateway.http;
 
 import io.backstay.model.AccessToken;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

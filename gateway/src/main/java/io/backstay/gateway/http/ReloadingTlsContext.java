@@ -2,8 +2,8 @@ package io.backstay.gateway.http;
 
 import io.backstay.authority.WebCertificate;
 import io.backstay.model.WebAddress;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;

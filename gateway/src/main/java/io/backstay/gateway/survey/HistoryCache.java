@@ -2,8 +2,8 @@ package io.backstay.gateway.survey;
 
 import io.backstay.client.GroupClient;
 import io.backstay.client.point.RecentHistory;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 

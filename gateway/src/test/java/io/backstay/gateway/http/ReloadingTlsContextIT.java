@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.WebCertificate;
 import io.backstay.device.ProgramRunner;
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.WebAddress;
-import io.backstay.seam.Env;
-import io.backstay.twin.Prerequisites;
+import io.backstay.platform.Env;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.eclipse.jetty.util.ssl.SslContextFactory;

@@ -10,7 +10,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;

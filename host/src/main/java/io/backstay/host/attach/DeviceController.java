@@ -8,7 +8,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.UnixSocketEndpoint;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.storage.DeviceAttacher;
 import io.backstay.wire.AttachmentStatus;
 import io.micrometer.core.instrument.MeterRegistry;

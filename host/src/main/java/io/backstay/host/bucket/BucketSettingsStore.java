@@ -5,7 +5,7 @@ import io.backstay.device.FileDirectory;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BucketSettings;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

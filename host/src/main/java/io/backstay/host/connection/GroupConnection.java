@@ -20,7 +20,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.net.NettyNetwork;
 import io.backstay.net.TlsCredentials;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.HelloHandshake;

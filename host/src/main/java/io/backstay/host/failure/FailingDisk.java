@@ -1,10 +1,10 @@
 package io.backstay.host.failure;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Directory;
-import io.backstay.seam.PoolMounts;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Directory;
+import io.backstay.platform.PoolMounts;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;

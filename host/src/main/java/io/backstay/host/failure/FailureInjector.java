@@ -1,9 +1,9 @@
 package io.backstay.host.failure;
 
 import io.backstay.client.status.SimulatedFailure;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.PoolMounts;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
+import io.backstay.platform.PoolMounts;
 import io.backstay.wire.Network;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -12,7 +12,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Cbor;
 import io.backstay.worker.TemporalClientConfig;

@@ -7,7 +7,7 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerProcess;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.HeartbeatSender;
 import io.backstay.server.OperatorKeyStore;

@@ -1,9 +1,9 @@
 package io.backstay.host.group;
 
 import io.backstay.device.AtomicFiles;
-import io.backstay.seam.MonitoredEnv;
-import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.TaskFailure;
+import io.backstay.platform.MonitoredEnv;
+import io.backstay.platform.PeriodicTask;
+import io.backstay.platform.TaskFailure;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

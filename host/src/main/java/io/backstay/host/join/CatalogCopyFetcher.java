@@ -9,7 +9,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

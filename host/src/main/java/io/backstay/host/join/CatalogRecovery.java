@@ -18,7 +18,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;

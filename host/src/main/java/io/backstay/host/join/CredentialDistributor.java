@@ -16,7 +16,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.NodeInfo;
 import io.backstay.wire.ServerRpc;

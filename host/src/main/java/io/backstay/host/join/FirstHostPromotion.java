@@ -14,7 +14,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Membership;

@@ -18,7 +18,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.OperatorKeyStore;
 import io.backstay.wire.Cbor;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

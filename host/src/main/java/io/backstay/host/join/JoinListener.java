@@ -2,7 +2,7 @@ package io.backstay.host.join;
 
 import io.backstay.net.HostPort;
 import io.backstay.net.RateLimitedLogger;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;

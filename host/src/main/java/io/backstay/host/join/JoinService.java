@@ -21,7 +21,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateRequest;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.OperatorKeyStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -5,7 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.net.HostPort;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.BindException;

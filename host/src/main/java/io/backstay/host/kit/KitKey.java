@@ -2,7 +2,7 @@ package io.backstay.host.kit;
 
 import io.backstay.device.FileDirectory;
 import io.backstay.pki.PassphraseKey;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -6,7 +6,7 @@ import io.backstay.client.status.Finding;
 import io.backstay.device.AtomicFiles;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

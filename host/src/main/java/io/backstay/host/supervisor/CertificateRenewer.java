@@ -3,7 +3,7 @@ package io.backstay.host.supervisor;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupSetup;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -28,7 +28,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Command;
 import io.backstay.wire.ProtocolVersion;

@@ -8,7 +8,7 @@ import io.backstay.host.group.GroupSetup;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Membership;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package io.backstay.host.supervisor;
 
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.client.status.HostInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,7 +9,7 @@ import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CrashSeries;
 import java.io.IOException;
 import java.time.Duration;

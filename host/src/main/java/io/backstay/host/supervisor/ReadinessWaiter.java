@@ -10,7 +10,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;

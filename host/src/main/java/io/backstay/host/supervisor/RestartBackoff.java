@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.seam.ExponentialBackoff;
+import io.backstay.platform.ExponentialBackoff;
 import java.time.Duration;
 
 /** Decides how long to wait before restarting a process that has exited. */

@@ -2,7 +2,7 @@ package io.backstay.host.supervisor;
 
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.space.SpaceReserve;
 import io.backstay.wire.DiskInfo;
 import java.io.IOException;

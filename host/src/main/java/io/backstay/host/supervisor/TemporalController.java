@@ -7,7 +7,7 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.model.ActiveHost;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.TemporalServerSetup;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalClientConfig;
 import io.backstay.worker.TemporalRunClient;

@@ -3,6 +3,7 @@ package io.backstay.client.status;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -10,7 +11,6 @@ import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.FixedClockEnv;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashSeries;

@@ -12,7 +12,7 @@ import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.StoredPoint;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BucketAddress;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.transfer.TransferListener;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Signer;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.NodeList;
@@ -11,9 +12,8 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.Signer;
 import io.backstay.device.FileDirectory;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.Bytes;
@@ -15,9 +16,8 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;

@@ -3,12 +3,12 @@ package io.backstay.host.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.TmpfsDisks;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
-import io.backstay.twin.TmpfsDisks;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

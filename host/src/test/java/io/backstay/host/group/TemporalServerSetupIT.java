@@ -3,8 +3,8 @@ package io.backstay.host.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.BackstayException;
-import io.backstay.twin.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

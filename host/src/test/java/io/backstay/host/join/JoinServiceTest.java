@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
@@ -22,8 +23,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateRequest;
-import io.backstay.seam.Env;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;

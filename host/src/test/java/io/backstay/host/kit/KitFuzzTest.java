@@ -2,8 +2,8 @@ package io.backstay.host.kit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.FuzzCorpus;
 import io.backstay.model.BackstayException;
-import io.backstay.twin.FuzzCorpus;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 

@@ -20,7 +20,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.nio.file.Files;

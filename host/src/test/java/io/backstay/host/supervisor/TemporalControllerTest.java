@@ -11,7 +11,7 @@ import io.backstay.host.group.ServerUser;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.Cbor;
 import java.io.IOException;

@@ -9,7 +9,7 @@ import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Point;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.LastWritesReply;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package io.backstay.archive;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
-import io.backstay.seam.PoolMounts;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
+import io.backstay.platform.PoolMounts;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.PoolInfo;

@@ -6,10 +6,10 @@ import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.operation.OperationHandler.Completion;
+import io.backstay.operation.OperationTask;
+import io.backstay.operation.RunningOperation;
 import io.backstay.server.ServerContext;
-import io.backstay.volume.OperationHandler.Completion;
-import io.backstay.volume.OperationTask;
-import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Command;
 import java.util.function.Function;
 

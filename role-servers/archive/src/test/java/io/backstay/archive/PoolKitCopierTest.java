@@ -2,12 +2,12 @@ package io.backstay.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.MemoryPoolMounts;
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerProcess;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.wire.PoolInfo;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.points.TestDiffs;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Compression;
 import io.backstay.model.Point;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffPack;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.DiffSidecar;

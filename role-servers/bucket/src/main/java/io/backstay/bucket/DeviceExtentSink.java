@@ -1,8 +1,8 @@
 package io.backstay.bucket;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

@@ -2,7 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.MultipartMessages;

@@ -2,7 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

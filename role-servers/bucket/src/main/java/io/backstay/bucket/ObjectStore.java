@@ -2,7 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

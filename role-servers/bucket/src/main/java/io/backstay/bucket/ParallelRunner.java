@@ -1,7 +1,7 @@
 package io.backstay.bucket;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;

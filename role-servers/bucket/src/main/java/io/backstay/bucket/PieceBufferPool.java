@@ -1,6 +1,6 @@
 package io.backstay.bucket;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Semaphore;

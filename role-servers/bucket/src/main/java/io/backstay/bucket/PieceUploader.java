@@ -1,7 +1,7 @@
 package io.backstay.bucket;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.transfer.LocalImageCopier;
 import io.backstay.transfer.RateLimiter;
 import io.backstay.transfer.TransferListener;

@@ -1,9 +1,9 @@
 package io.backstay.bucket;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.ExponentialBackoff;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.transfer.LocalImageCopier;
 import io.backstay.transfer.RateLimiter;
 import io.backstay.transfer.TransferListener;

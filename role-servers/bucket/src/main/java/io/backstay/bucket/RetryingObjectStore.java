@@ -1,8 +1,8 @@
 package io.backstay.bucket;
 
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.Env;
-import io.backstay.seam.ExponentialBackoff;
+import io.backstay.platform.Env;
+import io.backstay.platform.ExponentialBackoff;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;

@@ -2,7 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Payload;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.backstay.bucket;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.twin.Prerequisites;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

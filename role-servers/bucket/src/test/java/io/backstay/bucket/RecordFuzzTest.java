@@ -1,11 +1,11 @@
 package io.backstay.bucket;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.fake.FuzzCorpus;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.transfer.TransferListener;
-import io.backstay.twin.FuzzCorpus;
-import io.backstay.twin.MemoryDisk;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Optional;

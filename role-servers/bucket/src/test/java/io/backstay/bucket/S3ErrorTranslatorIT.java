@@ -9,7 +9,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -3,8 +3,8 @@ package io.backstay.bucket;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Env;
-import io.backstay.twin.ManualEnv;
+import io.backstay.fake.ManualEnv;
+import io.backstay.platform.Env;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -2,8 +2,8 @@ package io.backstay.catalog;
 
 import io.backstay.catalog.CatalogLogFormat.Entry;
 import io.backstay.catalog.CatalogRules.Decision;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;

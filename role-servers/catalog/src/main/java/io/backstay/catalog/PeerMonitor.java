@@ -2,7 +2,7 @@ package io.backstay.catalog;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;

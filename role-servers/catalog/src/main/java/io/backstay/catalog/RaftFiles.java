@@ -1,7 +1,7 @@
 package io.backstay.catalog;
 
 import io.backstay.model.CatalogVersion;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import java.io.IOException;

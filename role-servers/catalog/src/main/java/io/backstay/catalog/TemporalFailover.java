@@ -3,7 +3,7 @@ package io.backstay.catalog;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;

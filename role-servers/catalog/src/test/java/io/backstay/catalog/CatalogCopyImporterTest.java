@@ -11,12 +11,12 @@ import static io.backstay.catalog.CatalogFixtures.stateWithVolume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.OperationKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.server.CatalogCopy;
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;

@@ -12,7 +12,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;

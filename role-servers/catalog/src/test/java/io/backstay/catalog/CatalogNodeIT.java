@@ -9,7 +9,7 @@ import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;

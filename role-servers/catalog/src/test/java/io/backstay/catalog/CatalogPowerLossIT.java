@@ -3,10 +3,10 @@ package io.backstay.catalog;
 import static io.backstay.catalog.CatalogFixtures.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.CaseSampler;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.Reservation;
-import io.backstay.twin.CaseSampler;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;

@@ -4,10 +4,10 @@ import static io.backstay.catalog.CatalogFixtures.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
 import io.backstay.model.SignedContent;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;

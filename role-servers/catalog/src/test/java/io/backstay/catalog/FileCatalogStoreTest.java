@@ -5,13 +5,13 @@ import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.space.ReserveBackedDirectory;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;

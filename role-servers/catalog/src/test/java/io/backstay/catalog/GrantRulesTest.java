@@ -5,13 +5,13 @@ import static io.backstay.catalog.CatalogFixtures.UNSIGNED;
 import static io.backstay.catalog.CatalogFixtures.decide;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
 import io.backstay.model.PathPermission;
 import io.backstay.model.SignedContent;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

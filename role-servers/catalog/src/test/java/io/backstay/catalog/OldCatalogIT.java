@@ -4,9 +4,9 @@ import static io.backstay.catalog.CatalogFixtures.NOON;
 import static io.backstay.catalog.CatalogFixtures.UNSIGNED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.OperationKind;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;

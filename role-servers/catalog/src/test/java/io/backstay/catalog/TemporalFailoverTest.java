@@ -2,11 +2,11 @@ package io.backstay.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeInfo;

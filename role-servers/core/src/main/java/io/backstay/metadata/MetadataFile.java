@@ -2,7 +2,7 @@ package io.backstay.metadata;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,7 @@
 package io.backstay.metadata;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

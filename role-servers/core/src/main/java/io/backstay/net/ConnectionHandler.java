@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.FrameCodec;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.FrameCodec;
 import io.backstay.wire.Network;

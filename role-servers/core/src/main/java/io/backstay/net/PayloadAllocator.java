@@ -1,7 +1,7 @@
 package io.backstay.net;
 
 import io.backstay.device.HugePageAllocator;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;

@@ -1,7 +1,7 @@
 package io.backstay.net;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import org.slf4j.Logger;
 

@@ -3,7 +3,7 @@ package io.backstay.net;
 import io.backstay.authority.CertificateSubject;
 import io.backstay.authority.PeerUri;
 import io.backstay.model.Role;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Peer;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ClientAuth;

@@ -6,7 +6,7 @@ import io.backstay.authority.Pem;
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.math.BigInteger;

@@ -1,7 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MultipartMessages;
 import io.backstay.wire.Reply;

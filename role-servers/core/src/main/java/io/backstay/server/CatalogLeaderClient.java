@@ -2,8 +2,8 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;

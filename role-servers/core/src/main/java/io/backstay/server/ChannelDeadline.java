@@ -1,7 +1,7 @@
 package io.backstay.server;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Channel;
 import java.time.Duration;
 

@@ -1,7 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Network;

@@ -1,10 +1,10 @@
 package io.backstay.server;
 
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.ExponentialBackoff;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.wire.StabilityInfo;
 import java.io.IOException;
 import java.time.Duration;

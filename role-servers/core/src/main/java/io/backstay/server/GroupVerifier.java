@@ -13,7 +13,7 @@ import io.backstay.model.SharedRetention;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VmReadPermission;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;

@@ -1,6 +1,6 @@
 package io.backstay.server;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.time.Instant;
 

@@ -1,7 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.model.OperatorList;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

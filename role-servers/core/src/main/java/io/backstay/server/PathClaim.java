@@ -9,8 +9,8 @@ import java.util.Objects;
  * @param volume the volume for which the path is used
  * @param path absolute
  * @param identity identity of the file or device when it was first used (see {@link
- *     io.backstay.seam.DeviceProvider#deviceIdentity}), so that a renamed file still counts as in
- *     use; empty if there was no file
+ *     io.backstay.platform.DeviceProvider#deviceIdentity}), so that a renamed file still counts as
+ *     in use; empty if there was no file
  */
 public record PathClaim(Kind kind, String volume, String path, String identity) {
   /** The rows and columns of the table in {@link #canShareWith}. */

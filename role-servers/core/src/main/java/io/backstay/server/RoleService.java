@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;

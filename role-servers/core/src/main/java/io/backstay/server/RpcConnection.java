@@ -1,8 +1,8 @@
 package io.backstay.server;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;

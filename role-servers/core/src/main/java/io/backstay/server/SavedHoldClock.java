@@ -2,7 +2,7 @@ package io.backstay.server;
 
 import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,11 +1,11 @@
 package io.backstay.server;
 
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;

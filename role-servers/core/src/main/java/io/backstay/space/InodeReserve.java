@@ -1,9 +1,9 @@
 package io.backstay.space;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
-import io.backstay.seam.InodeCounts;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
+import io.backstay.platform.InodeCounts;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;

@@ -1,6 +1,6 @@
 package io.backstay.space;
 
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import io.backstay.space.ReserveBackedDirectory.Purpose;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.backstay.space;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;

@@ -1,7 +1,7 @@
 package io.backstay.target;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

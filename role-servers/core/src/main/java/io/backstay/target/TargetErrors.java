@@ -3,9 +3,9 @@ package io.backstay.target;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.DeviceInfo;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.DeviceInfo;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 
 /** A restore target whose disk is full. */

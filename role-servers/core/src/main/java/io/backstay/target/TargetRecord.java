@@ -11,8 +11,8 @@ import java.util.Optional;
  *
  * @param path final path of the restored volume
  * @param mode how the path is written
- * @param identity of the written file or device, as in {@link io.backstay.seam.DeviceInfo}; empty
- *     until the file is created
+ * @param identity of the written file or device, as in {@link io.backstay.platform.DeviceInfo};
+ *     empty until the file is created
  * @param before previous content of the target
  * @param wasEmpty whether the target was initially empty
  * @param durable all data before this offset is durable

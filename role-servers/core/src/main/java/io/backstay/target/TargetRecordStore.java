@@ -2,9 +2,9 @@ package io.backstay.target;
 
 import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;

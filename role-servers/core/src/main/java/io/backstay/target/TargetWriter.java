@@ -2,8 +2,8 @@ package io.backstay.target;
 
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Env;
 import io.backstay.transfer.DeviceSink;
 import io.backstay.transfer.RangeSink;
 import io.backstay.wire.Message;

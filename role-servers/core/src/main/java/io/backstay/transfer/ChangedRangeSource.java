@@ -1,7 +1,7 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.FrozenDisk.ChangedExtents;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.FrozenDisk.ChangedExtents;
 import io.backstay.wire.Message;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;

@@ -1,6 +1,6 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.backstay.transfer;
 
 import io.backstay.model.BackstayException;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.util.Optional;

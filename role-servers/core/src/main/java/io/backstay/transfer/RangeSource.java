@@ -1,6 +1,6 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import java.io.IOException;
 
 /** A live volume or stored image that can be read in ranges, by any thread at any time. */

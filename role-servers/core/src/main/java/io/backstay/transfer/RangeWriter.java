@@ -1,8 +1,8 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;

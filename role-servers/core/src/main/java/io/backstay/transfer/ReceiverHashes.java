@@ -1,7 +1,7 @@
 package io.backstay.transfer;
 
 import io.backstay.model.Bytes;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;

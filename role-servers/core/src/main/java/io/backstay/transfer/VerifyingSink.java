@@ -1,7 +1,7 @@
 package io.backstay.transfer;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.backstay.transfer;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;

@@ -3,9 +3,9 @@ package io.backstay.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;

@@ -2,9 +2,9 @@ package io.backstay.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Directory;
-import io.backstay.twin.FileDamage;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.FileDamage;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

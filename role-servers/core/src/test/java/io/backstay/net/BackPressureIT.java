@@ -3,7 +3,7 @@ package io.backstay.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;

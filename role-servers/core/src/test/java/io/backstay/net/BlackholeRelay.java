@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -2,9 +2,9 @@ package io.backstay.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.CaseSampler;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
-import io.backstay.twin.CaseSampler;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;

@@ -1,6 +1,6 @@
 package io.backstay.net;
 
-import io.backstay.seam.ChannelContract;
+import io.backstay.platform.ChannelContract;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import java.io.IOException;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Role;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;

@@ -3,9 +3,9 @@ package io.backstay.net;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.CaseSampler;
 import io.backstay.net.PayloadAllocator.Lease;
 import io.backstay.net.PayloadAllocator.Priority;
-import io.backstay.twin.CaseSampler;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.backstay.net;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Network;
 import java.io.IOException;

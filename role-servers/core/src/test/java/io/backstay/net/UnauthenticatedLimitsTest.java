@@ -2,8 +2,8 @@ package io.backstay.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.Role;
-import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Message;
 import io.backstay.wire.Network;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import io.backstay.authority.CertificateSubject;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;

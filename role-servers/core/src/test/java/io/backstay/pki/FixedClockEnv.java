@@ -1,7 +1,7 @@
 package io.backstay.pki;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import java.time.Instant;
 
 /** A stopped wall clock. Everything else uses the system's time. */

@@ -3,12 +3,12 @@ package io.backstay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.Directory;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.backstay.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import io.backstay.wire.StabilityInfo;
 import java.io.IOException;
 import java.time.Duration;

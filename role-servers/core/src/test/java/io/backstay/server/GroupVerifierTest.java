@@ -3,12 +3,12 @@ package io.backstay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
 import io.backstay.model.SignedContent;
-import io.backstay.twin.ManualEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -3,9 +3,9 @@ package io.backstay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.ManualEnv;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;

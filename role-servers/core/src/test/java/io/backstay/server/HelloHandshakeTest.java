@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.MemoryNetwork;
+import io.backstay.fake.MemoryNetworkFabric;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.HelloHandshake.Result;
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.MemoryNetwork;
-import io.backstay.twin.MemoryNetworkFabric;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;

@@ -2,9 +2,9 @@ package io.backstay.space;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Directory;
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
 import io.backstay.wire.DiskInfo;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;

@@ -3,7 +3,7 @@ package io.backstay.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Bytes;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;

@@ -3,8 +3,8 @@ package io.backstay.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;

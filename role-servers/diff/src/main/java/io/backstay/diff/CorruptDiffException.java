@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.seam.DamagedDataException;
+import io.backstay.platform.DamagedDataException;
 
 /** A stored wdiff is damaged. The message has the position and the actual and expected values. */
 public final class CorruptDiffException extends DamagedDataException {

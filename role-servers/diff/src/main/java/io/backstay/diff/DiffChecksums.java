@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.Closeable;
 import java.io.IOException;

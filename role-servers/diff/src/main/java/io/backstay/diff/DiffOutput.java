@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.seam.AppendFile;
+import io.backstay.platform.AppendFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;

@@ -1,8 +1,8 @@
 package io.backstay.diff;
 
 import io.backstay.diff.DiffPackBuilder.Part;
-import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.Env;
+import io.backstay.platform.BackgroundTask;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;

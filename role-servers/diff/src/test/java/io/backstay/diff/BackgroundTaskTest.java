@@ -3,8 +3,8 @@ package io.backstay.diff;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.Env;
+import io.backstay.platform.BackgroundTask;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.CountDownLatch;

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.chain.Snap;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;

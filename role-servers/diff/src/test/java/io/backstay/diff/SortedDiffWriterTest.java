@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
 import io.backstay.wdiff.DiffPack.ReadResult;

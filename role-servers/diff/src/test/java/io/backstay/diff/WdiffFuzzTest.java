@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.twin.FuzzCorpus;
+import io.backstay.fake.FuzzCorpus;
 import io.backstay.wdiff.MalformedDiffException;
 import java.io.IOException;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.backstay.nbd;
 
 import io.backstay.nbd.NbdClient.Extent;
-import io.backstay.seam.FrozenDisk;
+import io.backstay.platform.FrozenDisk;
 import java.io.IOException;
 import java.util.BitSet;
 

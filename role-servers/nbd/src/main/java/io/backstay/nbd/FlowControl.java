@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.backstay.nbd;
 
 import io.backstay.nbd.NbdClient.Extent;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.ConcurrentLinkedQueue;

@@ -6,7 +6,7 @@ import io.backstay.model.Role;
 import io.backstay.net.DisconnectReason;
 import io.backstay.net.PendingConnections;
 import io.backstay.net.TlsHandlerFactory;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;

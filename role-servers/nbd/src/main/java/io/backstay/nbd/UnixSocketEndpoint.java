@@ -2,7 +2,7 @@ package io.backstay.nbd;
 
 import io.backstay.model.Names;
 import io.backstay.net.TlsCredentials;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.ConnectException;

@@ -2,11 +2,11 @@ package io.backstay.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.Prerequisites;
 import io.backstay.model.Role;
 import io.backstay.net.TlsGroupFixture;
 import io.backstay.pki.NbdClientTlsFiles;
-import io.backstay.seam.Env;
-import io.backstay.twin.Prerequisites;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;

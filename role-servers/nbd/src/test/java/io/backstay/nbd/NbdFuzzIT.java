@@ -3,7 +3,7 @@ package io.backstay.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.net.PendingConnections;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PoolArenaMetric;

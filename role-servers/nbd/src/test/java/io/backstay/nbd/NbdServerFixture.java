@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;

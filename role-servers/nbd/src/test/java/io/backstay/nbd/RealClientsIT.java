@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.backstay.twin.Prerequisites;
+import io.backstay.fake.Prerequisites;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

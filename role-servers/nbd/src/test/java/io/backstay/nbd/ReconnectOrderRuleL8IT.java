@@ -2,7 +2,7 @@ package io.backstay.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.InetAddress;

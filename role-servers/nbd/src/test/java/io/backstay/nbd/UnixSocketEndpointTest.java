@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.net.TlsGroupFixture;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;

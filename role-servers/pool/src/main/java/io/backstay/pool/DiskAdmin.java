@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;

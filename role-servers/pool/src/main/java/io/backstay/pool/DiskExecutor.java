@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;

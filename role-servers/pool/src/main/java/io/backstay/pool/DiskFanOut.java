@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.space.ReserveBackedDirectory;
 import io.backstay.space.SpaceReserve;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.backstay.pool;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.metadata.MirroredFile;
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;

@@ -1,9 +1,9 @@
 package io.backstay.pool;
 
 import io.backstay.metadata.MirroredFile;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.PoolMounts;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.PoolMounts;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

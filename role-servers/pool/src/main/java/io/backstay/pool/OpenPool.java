@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ErasureCode;
-import io.backstay.seam.ExponentialBackoff;
+import io.backstay.platform.Env;
+import io.backstay.platform.ErasureCode;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.time.Duration;

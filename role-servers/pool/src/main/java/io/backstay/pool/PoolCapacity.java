@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.InodeCounts;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.InodeCounts;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.backstay.pool;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
-import io.backstay.seam.InodeCounts;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
+import io.backstay.platform.InodeCounts;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.InodeCounts;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.InodeCounts;
 import io.backstay.wire.DiskInfo;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package io.backstay.pool;
 
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
+import io.backstay.platform.BackgroundTask;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.ErasureCode;
+import io.backstay.platform.ErasureCode;
 import java.io.IOException;
 import java.util.Deque;
 import java.util.Objects;

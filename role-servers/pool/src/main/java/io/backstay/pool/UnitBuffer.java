@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 

@@ -2,12 +2,12 @@ package io.backstay.pool;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.CaseSampler;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.ErasureScheme;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
-import io.backstay.twin.CaseSampler;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

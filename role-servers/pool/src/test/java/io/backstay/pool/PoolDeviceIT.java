@@ -1,7 +1,7 @@
 package io.backstay.pool;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BlockDeviceContract;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BlockDeviceContract;
 import java.io.IOException;
 import org.junit.jupiter.api.AutoClose;
 

@@ -1,8 +1,8 @@
 package io.backstay.pool;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
-import io.backstay.seam.DirectoryContract;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
+import io.backstay.platform.DirectoryContract;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;

@@ -1,7 +1,7 @@
 package io.backstay.proxy;
 
 import io.backstay.diff.SortedDiffWriter;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -10,7 +10,7 @@ import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Compression;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;

@@ -2,7 +2,7 @@ package io.backstay.proxy;
 
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wlog.LogLayout;
 import java.nio.ByteBuffer;
 

@@ -1,6 +1,6 @@
 package io.backstay.proxy;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

@@ -2,11 +2,11 @@ package io.backstay.proxy;
 
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.proxy.IntervalConverter.ConvertedDiff;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
 import io.backstay.space.FillForecast;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.backstay.proxy;
 
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.space.FillForecast;
 import io.backstay.wire.DiskInfo;
 import java.io.IOException;

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffDraft;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import io.backstay.proxy.IntervalConverter.ConvertedDiff;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.backstay.proxy;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;

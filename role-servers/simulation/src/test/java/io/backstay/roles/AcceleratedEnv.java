@@ -1,9 +1,9 @@
 package io.backstay.roles;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.seam.WakeSignal;
-import io.backstay.twin.AdjustedTimeoutSignal;
+import io.backstay.fake.AdjustedTimeoutSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
+import io.backstay.platform.WakeSignal;
 import java.time.Duration;
 import java.time.Instant;
 

@@ -3,6 +3,8 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ProcessDiedError;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -14,8 +16,6 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.util.List;

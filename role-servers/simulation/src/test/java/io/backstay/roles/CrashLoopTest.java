@@ -3,11 +3,11 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
 import java.time.Duration;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.backstay.roles;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
@@ -12,7 +13,6 @@ import io.backstay.server.GrantVerifier;
 import io.backstay.server.PathClaimRegistry;
 import io.backstay.server.RecordVerifier;
 import io.backstay.server.ServerConfig;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Peer;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ShippingSettings;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Command;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

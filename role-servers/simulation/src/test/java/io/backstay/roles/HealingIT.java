@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.chain.Diff;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.HealRequest;
 import io.backstay.model.OperationReport;
@@ -11,8 +12,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Directory;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;

@@ -10,7 +10,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;

@@ -1,7 +1,7 @@
 package io.backstay.roles;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import java.time.Duration;
 import java.time.Instant;
 

@@ -2,6 +2,7 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
@@ -11,8 +12,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.nbd.Export;
-import io.backstay.seam.BufferPool;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.nio.ByteBuffer;

@@ -2,12 +2,12 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.FileDamage;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ShippingSettings;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
-import io.backstay.twin.FileDamage;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;

@@ -2,7 +2,7 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -17,7 +17,7 @@ import io.backstay.model.Point;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.SignedContent;
 import io.backstay.model.Work;
-import io.backstay.seam.DeviceInfo;
+import io.backstay.platform.DeviceInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.time.Duration;

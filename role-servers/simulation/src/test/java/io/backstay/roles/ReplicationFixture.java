@@ -10,7 +10,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;

@@ -14,7 +14,7 @@ import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;

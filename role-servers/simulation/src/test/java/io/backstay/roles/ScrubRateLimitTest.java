@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ScrubRequest;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.wire.ScrubInfo;
 import java.time.Duration;
 import java.time.Instant;

@@ -14,7 +14,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WriteLogConfig;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.util.List;

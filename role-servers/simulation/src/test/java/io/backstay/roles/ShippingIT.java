@@ -8,7 +8,7 @@ import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;

@@ -5,6 +5,7 @@ import static io.backstay.roles.InMemoryGroup.WORKER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
@@ -12,8 +13,7 @@ import io.backstay.model.GroupHistory;
 import io.backstay.model.OperationReport;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.seam.Directory;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -4,6 +4,7 @@ import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.OperationReport;
@@ -14,8 +15,7 @@ import io.backstay.model.Standby;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.SourceIdentity;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.SourceIdentity;
 import io.backstay.wire.Command;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Peer;

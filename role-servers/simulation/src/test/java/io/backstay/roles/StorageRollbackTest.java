@@ -3,9 +3,9 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ShippingSettings;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

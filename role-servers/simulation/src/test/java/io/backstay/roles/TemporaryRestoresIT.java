@@ -2,9 +2,9 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.twin.ShortIntervalEnv;
+import io.backstay.fake.ShortIntervalEnv;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;

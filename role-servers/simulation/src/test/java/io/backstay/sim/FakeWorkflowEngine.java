@@ -1,12 +1,12 @@
 package io.backstay.sim;
 
+import io.backstay.fake.MemoryNetwork;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.FixedGroupKeys;
-import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Peer;
 import io.backstay.wire.ServerRpc;
 import java.time.Duration;

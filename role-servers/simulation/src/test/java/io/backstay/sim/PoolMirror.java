@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;

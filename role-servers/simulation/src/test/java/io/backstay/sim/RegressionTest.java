@@ -2,7 +2,7 @@ package io.backstay.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.AppendFile;
+import io.backstay.platform.AppendFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

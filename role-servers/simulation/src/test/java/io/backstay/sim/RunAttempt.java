@@ -1,5 +1,6 @@
 package io.backstay.sim;
 
+import io.backstay.fake.MemoryNetwork;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -9,9 +10,8 @@ import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.server.FixedGroupKeys;
-import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;

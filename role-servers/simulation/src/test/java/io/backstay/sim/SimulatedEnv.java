@@ -1,7 +1,7 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.function.LongSupplier;

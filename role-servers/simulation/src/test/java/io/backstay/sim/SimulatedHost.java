@@ -1,12 +1,12 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,19 +1,19 @@
 package io.backstay.sim;
 
 import io.backstay.archive.PooledArchive;
+import io.backstay.fake.JavaErasureCode;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.MemoryPoolMounts;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import io.backstay.pool.Pool;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
 import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerContext;
-import io.backstay.twin.JavaErasureCode;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryPoolMounts;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
 import java.lang.reflect.Field;

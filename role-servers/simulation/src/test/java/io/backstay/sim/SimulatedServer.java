@@ -1,12 +1,12 @@
 package io.backstay.sim;
 
-import io.backstay.seam.Env;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.MemoryNetwork;
+import io.backstay.platform.Env;
 import io.backstay.server.ConnectionAcceptor;
 import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.RoleService;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;

@@ -1,6 +1,6 @@
 package io.backstay.sim;
 
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Optional;

@@ -2,8 +2,8 @@ package io.backstay.storage;
 
 import io.backstay.metadata.MirroredFile;
 import io.backstay.nbd.ContentId;
-import io.backstay.seam.Env;
-import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;

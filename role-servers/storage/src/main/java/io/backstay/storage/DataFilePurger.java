@@ -1,9 +1,9 @@
 package io.backstay.storage;
 
-import io.backstay.seam.NoSpaceException;
+import io.backstay.operation.DeletionMarker;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
-import io.backstay.volume.DeletionMarker;
-import io.backstay.volume.VolumeMetadataStore;
 import java.io.IOException;
 import java.time.ZoneOffset;
 import java.util.ArrayList;

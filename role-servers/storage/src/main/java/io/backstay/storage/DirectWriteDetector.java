@@ -2,10 +2,10 @@ package io.backstay.storage;
 
 import io.backstay.metadata.MirroredFile;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Env;
-import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;

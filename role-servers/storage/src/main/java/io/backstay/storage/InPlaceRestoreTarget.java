@@ -5,12 +5,12 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.DeviceInfo;
-import io.backstay.seam.DeviceProvider.CacheMode;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceInfo;
+import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.StorageVolumeMetadata.RestoreProgress;
-import io.backstay.volume.VolumeMetadataStore;
 import java.io.IOException;
 import java.util.Optional;
 
@@ -75,7 +75,8 @@ final class InPlaceRestoreTarget {
    * the device of a logged volume is open in this process, and is checked when it is opened for the
    * restore.
    *
-   * @throws io.backstay.seam.InUseException if another program, such as a VM, writes to the device
+   * @throws io.backstay.platform.InUseException if another program, such as a VM, writes to the
+   *     device
    */
   void requireUnused(VolumeRecord record) throws IOException {
     boolean exists = context.devices().examine(record.device()).kind() != DeviceInfo.Kind.ABSENT;

@@ -1,6 +1,6 @@
 package io.backstay.storage;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Reply.LogInfo;
 import io.backstay.wire.Reply.ShippingInfo;
 import io.micrometer.core.instrument.MeterRegistry;

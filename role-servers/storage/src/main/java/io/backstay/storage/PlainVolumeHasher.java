@@ -2,9 +2,9 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.ChangeStamp;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.ChangeStamp;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.ComputeSourceHashes;
 import io.backstay.wire.SourceHashes;

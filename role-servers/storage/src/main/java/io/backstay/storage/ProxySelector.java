@@ -3,7 +3,7 @@ package io.backstay.storage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.LogReleasePolicy;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;

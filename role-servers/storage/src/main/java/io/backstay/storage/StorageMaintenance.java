@@ -1,8 +1,8 @@
 package io.backstay.storage;
 
-import io.backstay.seam.PeriodicTask;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.PeriodicTask;
 import io.backstay.server.ServerContext;
-import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.CatalogView;
 import java.io.IOException;
 import java.time.Duration;

@@ -7,7 +7,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.CutFeed;
 import io.backstay.storage.log.LoggedVolume;

@@ -6,11 +6,11 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.SourceIdentity;
-import io.backstay.volume.OperationLedger;
-import io.backstay.volume.StateTable;
-import io.backstay.volume.VolumeMetadata;
+import io.backstay.operation.OperationLedger;
+import io.backstay.operation.StateTable;
+import io.backstay.operation.VolumeMetadata;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.SourceIdentity;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -83,7 +83,7 @@ public record StorageVolumeMetadata(
    * @param copy path of a file with the previous data; empty if there is none
    * @param gid the point being written; empty before the first write
    * @param device identity of the file or device being written, as in {@link
-   *     io.backstay.seam.DeviceInfo}
+   *     io.backstay.platform.DeviceInfo}
    * @param whole the device's identity, set once the device has the complete point; the volume is
    *     served as soon as its record contains this identity
    */

@@ -1,6 +1,6 @@
 package io.backstay.storage;
 
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.storage.log.LossNotAcceptedException;
 import io.backstay.storage.log.StaleLogException;
 import io.backstay.wire.ReportedProblem;

@@ -2,8 +2,8 @@ package io.backstay.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.wire.Reply;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;

@@ -2,8 +2,8 @@ package io.backstay.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Cut;
-import io.backstay.twin.RecordFixtures;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,11 +1,11 @@
 package io.backstay.lvm;
 
 import io.backstay.hook.CleanupProcess;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.PeriodicTask;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CannotFreezeException;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.PeriodicTask;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -2,9 +2,9 @@ package io.backstay.lvm;
 
 import io.backstay.device.ProgramRunner;
 import io.backstay.hook.CleanupProcess;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

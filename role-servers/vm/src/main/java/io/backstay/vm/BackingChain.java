@@ -3,7 +3,7 @@ package io.backstay.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.device.PathHandle;
-import io.backstay.seam.CannotFreezeException;
+import io.backstay.platform.CannotFreezeException;
 import io.backstay.vm.VirtualMachine.Disk;
 import io.backstay.vm.VirtualMachine.Image;
 import io.backstay.wire.Cbor;

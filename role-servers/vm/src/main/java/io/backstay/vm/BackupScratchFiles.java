@@ -3,7 +3,7 @@ package io.backstay.vm;
 import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.model.BackstayException;
 import io.backstay.model.VmDisk;
-import io.backstay.seam.CannotFreezeException;
+import io.backstay.platform.CannotFreezeException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package io.backstay.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.nbd.DirtyBitmap;
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.seam.FrozenDisk;
+import io.backstay.platform.FrozenDisk;
 import io.backstay.vm.Libvirt.QemuCommand;
 import io.backstay.vm.Libvirt.QmpResult;
 import io.backstay.vm.VirtualMachine.Disk;

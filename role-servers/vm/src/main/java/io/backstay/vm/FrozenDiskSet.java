@@ -1,8 +1,8 @@
 package io.backstay.vm;
 
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.seam.FrozenDisk.ChangedExtents;
-import io.backstay.seam.FrozenDisk.Consistency;
+import io.backstay.platform.FrozenDisk.ChangedExtents;
+import io.backstay.platform.FrozenDisk.Consistency;
 import java.io.IOException;
 import java.util.Optional;
 

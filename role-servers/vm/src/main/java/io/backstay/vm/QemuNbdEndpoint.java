@@ -1,9 +1,9 @@
 package io.backstay.vm;
 
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;

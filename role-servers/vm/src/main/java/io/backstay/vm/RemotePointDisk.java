@@ -8,7 +8,7 @@ import io.backstay.model.VmRestorePreview;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.Export.ExtentConsumer;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.RemoteReadCommand;
 import io.backstay.wire.Reply;

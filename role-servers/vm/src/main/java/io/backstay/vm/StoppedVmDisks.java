@@ -2,11 +2,11 @@ package io.backstay.vm;
 
 import io.backstay.hook.CleanupProcess;
 import io.backstay.nbd.NbdEndpoint;
-import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.FrozenDisk.ChangedExtents;
-import io.backstay.seam.FrozenDisk.Consistency;
+import io.backstay.platform.CannotFreezeException;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.FrozenDisk.ChangedExtents;
+import io.backstay.platform.FrozenDisk.Consistency;
 import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;

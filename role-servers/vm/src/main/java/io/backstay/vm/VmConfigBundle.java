@@ -1,7 +1,7 @@
 package io.backstay.vm;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CannotFreezeException;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CannotFreezeException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

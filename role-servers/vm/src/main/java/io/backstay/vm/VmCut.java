@@ -2,11 +2,11 @@ package io.backstay.vm;
 
 import io.backstay.model.VmDisk;
 import io.backstay.nbd.NbdBlockDevice;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Env;
-import io.backstay.seam.FrozenDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Env;
+import io.backstay.platform.FrozenDisk;
 import io.backstay.vm.Libvirt.VmDescription;
 import java.io.IOException;
 import java.time.Instant;

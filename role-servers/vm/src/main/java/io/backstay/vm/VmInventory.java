@@ -2,9 +2,9 @@ package io.backstay.vm;
 
 import io.backstay.model.Names;
 import io.backstay.model.VmDisk;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -12,7 +12,7 @@ import io.backstay.model.VmRestorePreview;
 import io.backstay.model.VmRestoreRequest;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.RemoteReadCommand;

@@ -3,7 +3,7 @@ package io.backstay.vm;
 import io.backstay.device.AtomicFiles;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VmInfo;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

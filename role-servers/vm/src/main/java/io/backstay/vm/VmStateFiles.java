@@ -2,7 +2,7 @@ package io.backstay.vm;
 
 import io.backstay.device.PathHandle;
 import io.backstay.model.VmInfo;
-import io.backstay.seam.CannotFreezeException;
+import io.backstay.platform.CannotFreezeException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

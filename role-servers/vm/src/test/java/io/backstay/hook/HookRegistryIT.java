@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.device.ProgramRunner;
 import io.backstay.hook.HookRegistry.Hook;
-import io.backstay.seam.CannotFreezeException;
+import io.backstay.platform.CannotFreezeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

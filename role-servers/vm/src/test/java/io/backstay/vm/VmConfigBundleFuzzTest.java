@@ -2,7 +2,7 @@ package io.backstay.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.FuzzCorpus;
+import io.backstay.fake.FuzzCorpus;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

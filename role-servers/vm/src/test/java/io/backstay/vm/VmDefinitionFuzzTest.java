@@ -1,6 +1,6 @@
 package io.backstay.vm;
 
-import io.backstay.twin.FuzzCorpus;
+import io.backstay.fake.FuzzCorpus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.backstay.cli.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.twin.Prerequisites;
+import io.backstay.fake.Prerequisites;
 import io.backstay.wire.Cbor;
 import java.io.File;
 import java.io.IOException;

@@ -3,8 +3,8 @@ package io.backstay.cli.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.authority.Pem;
+import io.backstay.fake.Await;
 import io.backstay.nbd.NbdTools;
-import io.backstay.twin.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

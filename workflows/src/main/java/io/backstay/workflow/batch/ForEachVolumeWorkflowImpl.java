@@ -2,12 +2,12 @@ package io.backstay.workflow.batch;
 
 import io.backstay.activity.ApplicationFailures;
 import io.backstay.model.OperationKind;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.policy.BatchRunId;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.ForEachPlan.ChildSpec;
 import io.backstay.policy.RunQueue;
 import io.backstay.policy.RunQueue.RunGroup;
-import io.backstay.seam.ExponentialBackoff;
 import io.backstay.workflow.core.ChildRunBatch;
 import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.RunControlActivities;

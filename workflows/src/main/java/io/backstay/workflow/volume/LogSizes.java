@@ -5,8 +5,8 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.WriteLogConfig;
+import io.backstay.platform.DeviceInfo;
 import io.backstay.policy.Plan;
-import io.backstay.seam.DeviceInfo;
 
 /** The default sizes of a log and its tail. */
 final class LogSizes {

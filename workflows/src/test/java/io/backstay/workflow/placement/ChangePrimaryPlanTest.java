@@ -3,6 +3,7 @@ package io.backstay.workflow.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
@@ -10,7 +11,6 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;

@@ -2,6 +2,7 @@ package io.backstay.workflow.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Point;
@@ -11,7 +12,6 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskInfo;
 import io.backstay.wire.Reply;

@@ -22,7 +22,7 @@ import io.backstay.model.PointBuilder;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.RemoteServerClient;
 import io.backstay.server.ServerContext;

@@ -1,7 +1,7 @@
 package io.backstay.archive.bucket;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.intake.ImageIngestService;
+import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.bucket.BucketException;
@@ -14,13 +14,13 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
+import io.backstay.operation.GrantRedeemer;
+import io.backstay.operation.OperationHandler;
+import io.backstay.operation.OperationTask;
+import io.backstay.operation.RunningOperation;
 import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.TransferListener;
-import io.backstay.volume.GrantRedeemer;
-import io.backstay.volume.OperationHandler;
-import io.backstay.volume.OperationTask;
-import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Duration;

@@ -6,7 +6,7 @@ import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;

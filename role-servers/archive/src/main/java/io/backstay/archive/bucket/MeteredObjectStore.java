@@ -2,7 +2,7 @@ package io.backstay.archive.bucket;
 
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.BucketInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;

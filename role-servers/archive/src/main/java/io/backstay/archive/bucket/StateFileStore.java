@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;

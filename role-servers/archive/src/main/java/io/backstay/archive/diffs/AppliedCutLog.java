@@ -1,10 +1,10 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.nio.ByteBuffer;

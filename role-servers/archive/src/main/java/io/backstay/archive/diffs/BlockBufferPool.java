@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.DamagedDataException;
+import io.backstay.platform.DamagedDataException;
 import java.io.IOException;
 
 /** Thrown when a wdiff's data does not match its checksums, or one of its files is missing. */

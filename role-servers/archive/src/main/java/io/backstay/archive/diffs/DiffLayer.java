@@ -1,7 +1,7 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.Env;
+import io.backstay.platform.BackgroundTask;
+import io.backstay.platform.Env;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.LogLayout;
 import java.io.Closeable;

@@ -1,7 +1,7 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.util.List;

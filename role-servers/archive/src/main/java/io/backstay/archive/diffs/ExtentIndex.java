@@ -1,9 +1,9 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.archive.diffs.ChainCache.OwnedKey;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Directory;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Directory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,13 +1,13 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.archive.diffs.ChainCache.OwnedKey;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.BackgroundTask;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.BackgroundTask;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.LogLayout;
 import java.io.Closeable;

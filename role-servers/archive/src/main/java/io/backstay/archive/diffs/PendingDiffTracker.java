@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.util.HashMap;

@@ -5,7 +5,7 @@ import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;

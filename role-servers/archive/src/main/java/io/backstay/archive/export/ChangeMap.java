@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;

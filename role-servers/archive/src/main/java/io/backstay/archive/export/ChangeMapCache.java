@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.util.LinkedHashMap;
 import java.util.Optional;
 

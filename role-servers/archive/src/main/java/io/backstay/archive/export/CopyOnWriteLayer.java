@@ -1,11 +1,11 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.DeviceProvider.CacheMode;
-import io.backstay.seam.Directory;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.DeviceProvider.CacheMode;
+import io.backstay.platform.Directory;
+import io.backstay.platform.NoSpaceException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

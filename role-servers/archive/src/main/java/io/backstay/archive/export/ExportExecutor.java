@@ -1,7 +1,7 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.util.ArrayDeque;
 import java.util.concurrent.locks.Condition;
 import org.slf4j.Logger;

@@ -1,10 +1,10 @@
 package io.backstay.archive.export;
 
 import io.backstay.nbd.Export;
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.SharedMemoryStore;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.SharedMemoryStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package io.backstay.archive.export;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.Export.Callback;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

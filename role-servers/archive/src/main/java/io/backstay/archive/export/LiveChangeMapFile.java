@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

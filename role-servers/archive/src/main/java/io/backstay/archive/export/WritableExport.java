@@ -2,8 +2,8 @@ package io.backstay.archive.export;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Env;
-import io.backstay.seam.NoSpaceException;
+import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -6,7 +6,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.transfer.ImageRange;
 import io.backstay.transfer.RangePrefetcher;
 import io.backstay.transfer.RateLimiter;

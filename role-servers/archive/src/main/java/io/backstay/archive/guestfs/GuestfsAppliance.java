@@ -1,8 +1,8 @@
 package io.backstay.archive.guestfs;
 
 import io.backstay.files.GuestPaths;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

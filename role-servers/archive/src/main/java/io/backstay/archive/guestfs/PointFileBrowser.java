@@ -10,7 +10,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

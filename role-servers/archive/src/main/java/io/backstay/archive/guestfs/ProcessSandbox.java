@@ -2,7 +2,7 @@ package io.backstay.archive.guestfs;
 
 import io.backstay.device.ProgramRunner;
 import io.backstay.files.GuestPaths;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

@@ -9,7 +9,7 @@ import io.backstay.model.OperationReport.State;
 import io.backstay.model.RestoreDrillRequest;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.volume.LedgerEntry;
+import io.backstay.operation.LedgerEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.DamagedDataException;
+import io.backstay.platform.DamagedDataException;
 
 /** Thrown when an image's data does not match its checksums. */
 public final class CorruptImageException extends DamagedDataException {

@@ -1,8 +1,8 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Directory;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

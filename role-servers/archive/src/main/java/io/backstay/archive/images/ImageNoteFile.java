@@ -2,7 +2,7 @@ package io.backstay.archive.images;
 
 import io.backstay.archive.repair.MetadataRebuilder;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.regex.Matcher;

@@ -1,6 +1,6 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.Closeable;
 import java.util.ArrayList;
 import java.util.List;

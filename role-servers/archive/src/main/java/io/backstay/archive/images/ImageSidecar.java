@@ -1,9 +1,9 @@
 package io.backstay.archive.images;
 
 import io.backstay.model.Bytes;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import java.io.Closeable;

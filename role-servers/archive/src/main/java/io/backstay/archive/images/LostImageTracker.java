@@ -1,7 +1,7 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.Env;
-import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;

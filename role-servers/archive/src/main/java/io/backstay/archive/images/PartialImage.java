@@ -1,6 +1,6 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.ChangeStamp;
+import io.backstay.platform.ChangeStamp;
 import io.backstay.wire.Message;
 import java.time.Instant;
 import java.util.Optional;

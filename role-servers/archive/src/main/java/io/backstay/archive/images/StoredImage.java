@@ -1,6 +1,6 @@
 package io.backstay.archive.images;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.transfer.ImageRange;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;

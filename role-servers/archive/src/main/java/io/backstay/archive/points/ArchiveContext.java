@@ -1,8 +1,8 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
-import io.backstay.volume.VolumeMetadataStore;
 
 /** What an archive operation needs: the server's components and the stored state of all volumes. */
 public record ArchiveContext(

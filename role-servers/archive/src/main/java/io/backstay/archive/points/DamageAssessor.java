@@ -9,7 +9,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.HealRequest;
 import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.Work;
-import io.backstay.volume.LedgerEntry;
+import io.backstay.operation.LedgerEntry;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,7 +1,7 @@
 package io.backstay.archive.points;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.ChangeStamp;
+import io.backstay.platform.ChangeStamp;
 import io.backstay.wire.Message;
 
 /**

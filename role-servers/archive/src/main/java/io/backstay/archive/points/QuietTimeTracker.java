@@ -2,9 +2,9 @@ package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.volume.VolumeMetadataStore;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -11,7 +11,7 @@ import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -8,7 +8,7 @@ import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.Timeline;
 import io.backstay.model.WorkResult;
-import io.backstay.volume.LedgerEntry;
+import io.backstay.operation.LedgerEntry;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Duration;

@@ -8,12 +8,12 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.WorkResult;
+import io.backstay.operation.LedgerEntry;
+import io.backstay.operation.OperationHandler.Completion;
+import io.backstay.operation.OperationTask;
+import io.backstay.operation.RunningOperation;
+import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
-import io.backstay.volume.LedgerEntry;
-import io.backstay.volume.OperationHandler.Completion;
-import io.backstay.volume.OperationTask;
-import io.backstay.volume.RunningOperation;
-import io.backstay.volume.VolumeMetadataStore;
 import io.backstay.wire.Command;
 import java.io.IOException;
 

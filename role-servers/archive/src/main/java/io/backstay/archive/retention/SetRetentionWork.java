@@ -4,10 +4,10 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.seam.Env;
-import io.backstay.volume.OperationHandler.Completion;
-import io.backstay.volume.OperationTask;
-import io.backstay.volume.RunningOperation;
+import io.backstay.operation.OperationHandler.Completion;
+import io.backstay.operation.OperationTask;
+import io.backstay.operation.RunningOperation;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 
 /** Stores a new retention policy that an operator signed (rule T1). */

@@ -4,7 +4,7 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;

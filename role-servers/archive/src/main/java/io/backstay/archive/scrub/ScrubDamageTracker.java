@@ -12,7 +12,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.volume.LedgerEntry;
+import io.backstay.operation.LedgerEntry;
 import io.backstay.wire.Command;
 import io.backstay.wire.ScrubInfo;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package io.backstay.archive.scrub;
 
 import io.backstay.metadata.MirroredFile;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

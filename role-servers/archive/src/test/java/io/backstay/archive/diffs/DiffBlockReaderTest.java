@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.DiffBlockReader.BlockId;
-import io.backstay.seam.Env;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Env;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wire.Payload;
 import java.io.IOException;

@@ -3,9 +3,9 @@ package io.backstay.archive.diffs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.diff.DiffDraft;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Cut;
-import io.backstay.seam.BufferPool;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.nio.ByteBuffer;

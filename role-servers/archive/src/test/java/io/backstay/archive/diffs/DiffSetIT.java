@@ -6,7 +6,7 @@ import io.backstay.archive.points.TestDiffs;
 import io.backstay.chain.Diff;
 import io.backstay.chain.ReferenceChain;
 import io.backstay.chain.Snap;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;

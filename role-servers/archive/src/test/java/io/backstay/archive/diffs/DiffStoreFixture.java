@@ -1,7 +1,7 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 
 /** A diff store whose process may die. */

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.diff.DiffDraft;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;

@@ -3,10 +3,10 @@ package io.backstay.archive.diffs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Compression;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

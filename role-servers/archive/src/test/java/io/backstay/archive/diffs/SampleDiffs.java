@@ -2,11 +2,11 @@ package io.backstay.archive.diffs;
 
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.BufferPool;
-import io.backstay.twin.RecordFixtures;
+import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.SessionUuid;

@@ -2,8 +2,8 @@ package io.backstay.archive.export;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package io.backstay.archive.export;
 
-import io.backstay.twin.CaseSampler;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
+import io.backstay.fake.CaseSampler;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;

@@ -3,9 +3,9 @@ package io.backstay.archive.export;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Directory;
-import io.backstay.seam.NoSpaceException;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Directory;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;

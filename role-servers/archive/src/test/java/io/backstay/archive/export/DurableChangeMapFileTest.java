@@ -3,9 +3,9 @@ package io.backstay.archive.export;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.DeviceProvider.CacheMode;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceProvider.CacheMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

@@ -1,10 +1,10 @@
 package io.backstay.archive.export;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
+import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package io.backstay.archive.export;
 
-import io.backstay.seam.CloseableLock;
+import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

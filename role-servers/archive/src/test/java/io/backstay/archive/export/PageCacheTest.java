@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,12 +2,12 @@ package io.backstay.archive.export;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package io.backstay.archive.files;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.twin.ManualEnv;
+import io.backstay.fake.ManualEnv;
 import io.backstay.wire.Message;
 import java.time.Duration;
 import java.time.Instant;

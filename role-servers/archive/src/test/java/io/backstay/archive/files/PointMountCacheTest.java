@@ -3,9 +3,9 @@ package io.backstay.archive.files;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.twin.ManualEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -2,9 +2,9 @@ package io.backstay.archive.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.seam.ChangeStamp;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.Directory;
 import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;

@@ -3,11 +3,11 @@ package io.backstay.archive.images;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Bytes;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Directory;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;

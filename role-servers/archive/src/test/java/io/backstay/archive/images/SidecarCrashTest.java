@@ -2,9 +2,9 @@ package io.backstay.archive.images;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.Bytes;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.util.List;

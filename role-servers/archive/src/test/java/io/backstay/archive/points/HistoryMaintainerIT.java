@@ -2,8 +2,8 @@ package io.backstay.archive.points;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.seam.Env;
-import io.backstay.twin.Await;
+import io.backstay.fake.Await;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;

@@ -4,10 +4,10 @@ import static io.backstay.archive.points.HistoryFixture.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.fake.CaseSampler;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
-import io.backstay.twin.CaseSampler;
-import io.backstay.twin.ProcessDiedError;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;

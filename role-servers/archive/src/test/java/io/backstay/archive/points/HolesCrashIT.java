@@ -4,8 +4,8 @@ import static io.backstay.archive.points.HistoryFixture.applyWork;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.OperationReport.State;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wdiff.DiffRecord.Kind;
 import java.io.IOException;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.backstay.archive.points;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

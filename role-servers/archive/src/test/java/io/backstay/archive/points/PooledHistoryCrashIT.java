@@ -6,13 +6,13 @@ import static io.backstay.archive.points.HistoryFixture.mergeWork;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.fake.CaseSampler;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Work;
 import io.backstay.pool.Pool;
 import io.backstay.pool.TestPool;
-import io.backstay.twin.CaseSampler;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -12,7 +12,7 @@ import io.backstay.model.Timeline;
 import io.backstay.model.Timeline.Marker;
 import io.backstay.model.Timeline.TimeSlot;
 import io.backstay.model.Work;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;

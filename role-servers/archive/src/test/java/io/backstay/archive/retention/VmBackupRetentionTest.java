@@ -10,7 +10,7 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.seam.SourceIdentity;
+import io.backstay.platform.SourceIdentity;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;

@@ -2,7 +2,7 @@ package io.backstay.sim.flow;
 
 import io.backstay.model.LogFullPolicy;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedEnv;
 import io.backstay.sim.SimulatedGroup;

@@ -3,7 +3,7 @@ package io.backstay.sim.flow;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.OperationKind;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.sim.FakeWorkflowEngine;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedEnv;

@@ -2,8 +2,8 @@ package io.backstay.sim.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.CaseSampler;
 import io.backstay.sim.SimulatedPool;
-import io.backstay.twin.CaseSampler;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

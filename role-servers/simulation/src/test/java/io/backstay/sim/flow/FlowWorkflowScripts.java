@@ -1,5 +1,6 @@
 package io.backstay.sim.flow;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
@@ -15,7 +16,6 @@ import io.backstay.sim.RunAttempt;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedServer;
 import io.backstay.sim.StoredRun;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;

@@ -1,5 +1,6 @@
 package io.backstay.sim.flow;
 
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Compression;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogReleasePolicy;
@@ -9,7 +10,6 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.sim.SimulatedGroup.ServerSpec;
 import io.backstay.sim.SimulatedHost;
-import io.backstay.twin.RecordFixtures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

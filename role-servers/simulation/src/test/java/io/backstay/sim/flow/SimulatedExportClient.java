@@ -1,9 +1,9 @@
 package io.backstay.sim.flow;
 
 import io.backstay.nbd.Export;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedProcess;

@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LoggedVolume;

@@ -1,6 +1,6 @@
 package io.backstay.sim.log;
 
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 

@@ -2,7 +2,7 @@ package io.backstay.sim.log;
 
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedEnv;
 import io.backstay.storage.log.LogDiscardedException;

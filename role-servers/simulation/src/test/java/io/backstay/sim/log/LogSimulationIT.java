@@ -2,7 +2,7 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.CaseSampler;
+import io.backstay.fake.CaseSampler;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

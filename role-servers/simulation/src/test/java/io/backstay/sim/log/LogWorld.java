@@ -1,8 +1,9 @@
 package io.backstay.sim.log;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.metadata.MetadataFile;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.sim.DirectMemoryReclaimer;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SeededScheduler;
@@ -15,7 +16,6 @@ import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.TailDamagedException;
 import io.backstay.storage.log.TailMissingException;
-import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

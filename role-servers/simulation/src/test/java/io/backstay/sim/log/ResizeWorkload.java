@@ -1,13 +1,13 @@
 package io.backstay.sim.log;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

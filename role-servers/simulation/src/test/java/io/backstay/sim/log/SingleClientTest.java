@@ -2,9 +2,10 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.Export;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedEnv;
 import io.backstay.sim.SimulatedProcess;
@@ -13,7 +14,6 @@ import io.backstay.storage.log.FakeLogContexts;
 import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.twin.MemoryDisk;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import io.backstay.wlog.SuperSector;
 import java.io.IOException;
 import java.time.Duration;

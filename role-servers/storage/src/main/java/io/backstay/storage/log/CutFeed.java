@@ -2,7 +2,7 @@ package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;

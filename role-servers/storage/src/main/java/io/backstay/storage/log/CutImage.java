@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

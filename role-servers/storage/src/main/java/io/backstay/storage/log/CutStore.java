@@ -2,8 +2,8 @@ package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.Directory;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.Directory;
 import io.backstay.storage.log.CutsFileEntry.Overflow;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;

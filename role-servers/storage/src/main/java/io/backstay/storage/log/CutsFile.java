@@ -1,8 +1,8 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.AppendFile;
-import io.backstay.seam.Directory;
+import io.backstay.platform.AppendFile;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import java.io.ByteArrayOutputStream;

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
 import io.backstay.nbd.Export;
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -1,9 +1,9 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.DeviceProvider;
-import io.backstay.seam.Directory;
-import io.backstay.seam.Env;
-import io.backstay.seam.SharedMemoryStore;
+import io.backstay.platform.DeviceProvider;
+import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
+import io.backstay.platform.SharedMemoryStore;
 import java.util.Objects;
 
 /**

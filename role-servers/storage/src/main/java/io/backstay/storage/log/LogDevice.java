@@ -1,9 +1,9 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.CloseableLock;
-import io.backstay.seam.DeviceProvider.CacheMode;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.CloseableLock;
+import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.SuperSector;

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.BufferPool;
+import io.backstay.platform.BufferPool;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.LogFullPolicy;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.Env;
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 
 /**
  * The conditions that a volume's threads wait for.

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.WakeSignal;
+import io.backstay.platform.WakeSignal;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package io.backstay.storage.log;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.Env;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

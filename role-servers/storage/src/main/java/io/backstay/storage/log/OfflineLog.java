@@ -1,10 +1,10 @@
 package io.backstay.storage.log;
 
 import io.backstay.metadata.MirroredFile;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.DeviceProvider.CacheMode;
-import io.backstay.seam.Directory;
-import io.backstay.seam.SharedMemory;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceProvider.CacheMode;
+import io.backstay.platform.Directory;
+import io.backstay.platform.SharedMemory;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.SuperSector;
 import java.io.IOException;

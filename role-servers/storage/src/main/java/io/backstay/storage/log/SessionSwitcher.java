@@ -5,7 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.SuperSector;
 import java.io.IOException;

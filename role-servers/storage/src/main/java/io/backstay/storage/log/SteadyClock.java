@@ -1,8 +1,8 @@
 package io.backstay.storage.log;
 
 import io.backstay.model.Cut;
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;

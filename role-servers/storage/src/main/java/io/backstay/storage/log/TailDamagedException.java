@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.SharedMemory;
+import io.backstay.platform.SharedMemory;
 
 /** The tail of a crashed process is damaged: acknowledged writes may be lost. */
 public final class TailDamagedException extends LossNotAcceptedException {

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.SharedMemory;
+import io.backstay.platform.SharedMemory;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
 import java.nio.ByteBuffer;

@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.SizeChange;
-import io.backstay.seam.BlockDevice;
+import io.backstay.platform.BlockDevice;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.Env;
+import io.backstay.platform.Env;
 import java.time.Duration;
 
 /**

@@ -3,11 +3,11 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogSession;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Duration;

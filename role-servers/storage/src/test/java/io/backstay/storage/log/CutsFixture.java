@@ -3,13 +3,13 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.MemoryDisk;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.backstay.storage.log;
 
-import io.backstay.seam.Env;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.fake.MemoryDisk;
+import io.backstay.platform.Env;
 
 /** The parts of a test volume: devices {@code /dev/data} and {@code /dev/log} of a twin. */
 public final class FakeLogContexts {

@@ -2,11 +2,11 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.Env;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;

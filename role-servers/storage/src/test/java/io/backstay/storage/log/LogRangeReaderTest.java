@@ -3,12 +3,12 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.seam.BlockDevice;
-import io.backstay.seam.BufferPool;
-import io.backstay.seam.DeviceProvider.CacheMode;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.BlockDevice;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackBuilder;

@@ -3,9 +3,9 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;

@@ -3,12 +3,12 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
-import io.backstay.seam.Directory;
+import io.backstay.platform.Directory;
 import io.backstay.storage.log.CutStore.CutSpec;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.RecordFixtures;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Instant;

@@ -3,8 +3,8 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;

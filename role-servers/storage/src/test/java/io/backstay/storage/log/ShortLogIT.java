@@ -3,12 +3,12 @@ package io.backstay.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
+import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.ProcessDiedError;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;

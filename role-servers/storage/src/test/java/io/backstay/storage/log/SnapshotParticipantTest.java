@@ -2,13 +2,13 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.nbd.Export;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.ManualEnv;
+import io.backstay.platform.ForwardingEnv;
 import io.backstay.wire.CommonSnapshotCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;

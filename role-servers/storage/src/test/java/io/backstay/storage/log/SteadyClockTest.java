@@ -2,11 +2,11 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Cut;
-import io.backstay.seam.Env;
-import io.backstay.seam.ForwardingEnv;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.MemoryDisk;
+import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import io.backstay.wlog.SessionUuid;
 import java.time.Duration;
 import java.time.Instant;

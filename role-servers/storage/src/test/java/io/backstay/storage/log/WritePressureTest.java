@@ -2,10 +2,10 @@ package io.backstay.storage.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.fake.KillableEnv;
+import io.backstay.fake.ManualEnv;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.nbd.BlockingExportClient;
-import io.backstay.twin.KillableEnv;
-import io.backstay.twin.ManualEnv;
-import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,0 +1,279 @@
+package io.backstay.client.vm;
+
+import io.backstay.client.connection.BucketRpcClient;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.run.RunAwaiter;
+import io.backstay.client.run.RunClient;
+import io.backstay.client.schedule.PolicySpec;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Names;
+import io.backstay.model.Role;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmVolumes;
+import io.backstay.policy.VmVolumeReconciler;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ServerRpc;
+import io.backstay.wire.VmCommand;
+import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
+import io.backstay.workflow.replication.ReplicateWorkflow;
+import io.backstay.workflow.vm.VmChangeInputs;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * A request to back up virtual machines. Repeating it adds only what is missing.
+ *
+ * @param vm name or UUID; empty for all VMs, including those that are defined later
+ * @param host a host or a storage server; empty to look on all hosts
+ * @param policy creates the policy from its name and its volumes; empty to add no policy and read
+ *     no data
+ * @see VmCommand.IncludeVm the other fields
+ */
+public record AddVmRequest(
+    Optional<String> vm,
+    Optional<String> host,
+    List<String> only,
+    List<String> excluded,
+    List<String> archives,
+    Optional<String> scratch,
+    Optional<Long> scratchBytesMax,
+    Optional<BiFunction<String, String, PolicySpec>> policy) {
+  private static final String POLICY_OF_ALL = "vms";
+
+  /** The definitions come first, then the disks. */
+  private static final int ROUNDS = 2;
+
+  public AddVmRequest {
+    if (vm.isEmpty() && !(only.isEmpty() && excluded.isEmpty()))
+      throw new IllegalArgumentException("--disk and --exclude apply to one VM, not to --all");
+  }
+
+  /**
+   * @param selection the VMs' volumes, as accepted by backups, policies and schedules
+   * @param volumes the volumes that are backed up
+   * @param stateFiles what the definition of the one named VM includes, such as "TPM state"
+   * @param warnings what is not backed up, and other behaviour that the operator may not expect
+   */
+  public record Result(
+      List<String> vms,
+      String selection,
+      List<String> volumes,
+      List<String> stateFiles,
+      List<String> warnings) {}
+
+  Result execute(ClientConnection connection, RunAwaiter runAwaiter, Consumer<String> warn)
+      throws BackstayException, IOException, InterruptedException {
+
+    new RunClient(connection).requireAvailable();
+    CatalogView view = connection.servers().catalog();
+    requireArchives(view, archives);
+    GroupVmInventory vmInventory =
+        GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, host));
+    Optional<GroupVmInventory.HostedVm> selected =
+        vm.isPresent() ? Optional.of(find(vmInventory, vm.get())) : Optional.empty();
+    List<String> storages =
+        selected.isPresent() ? List.of(selected.get().storage().name()) : hypervisors(vmInventory);
+    String name = selected.map(hostedVm -> hostedVm.vm().prefix()).orElse(POLICY_OF_ALL);
+    String selection = Names.VM + (selected.isPresent() ? name : "*");
+    Optional<PolicySpec> wanted = policy.map(create -> create.apply(name, selection));
+    if (wanted.isPresent()) requireCopies(connection.servers(), view, wanted.get().copies());
+
+    List<String> warnings = new ArrayList<>();
+    var include =
+        new VmCommand.IncludeVm(
+            selected.map(hostedVm -> hostedVm.vm().uuid()),
+            only,
+            excluded,
+            archives,
+            scratch,
+            scratchBytesMax);
+    for (String storage : storages)
+      warnings.addAll(
+          connection.servers().query(storage, include, Reply.VmIncluded.class).warnings());
+    GroupVmInventory after = addVolumes(connection, runAwaiter, selection, storages);
+    Result result = buildResult(after, storages, selection, warnings);
+    result.warnings().forEach(warn);
+    if (wanted.isPresent()) {
+      new ScheduleClient(connection).ensurePolicy(wanted.get());
+      if (!result.volumes().isEmpty()) backUp(new RunClient(connection), runAwaiter, wanted.get());
+    }
+    return result;
+  }
+
+  /** Also makes the copies now, because their schedules may not be due for a day. */
+  private static void backUp(RunClient runs, RunAwaiter runAwaiter, PolicySpec policy)
+      throws BackstayException, IOException, InterruptedException {
+    runAwaiter.follow(
+        runs.start(
+            new ForEachVolumeWorkflow.Input(policy.volumes(), HashBackupWorkflow.TYPE, Map.of())));
+    for (String archive : policy.copies())
+      runAwaiter.follow(
+          runs.start(
+              new ForEachVolumeWorkflow.Input(
+                  policy.volumes(), ReplicateWorkflow.TYPE, Map.of("to", archive))));
+  }
+
+  private static void requireCopies(ServerRpc servers, CatalogView view, List<String> copies)
+      throws BackstayException, IOException, InterruptedException {
+    for (String copy : copies)
+      if (!new BucketRpcClient(servers).mayExist(copy)) requireArchives(view, List.of(copy));
+  }
+
+  private static void requireArchives(CatalogView view, List<String> archives)
+      throws BackstayException {
+    for (String archive : archives)
+      if (view.server(archive).filter(server -> server.role() == Role.ARCHIVE).isEmpty())
+        throw new BackstayException(
+            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no archive named " + archive)
+                .next("to see all servers: backstay server list"));
+  }
+
+  static GroupVmInventory.HostedVm find(GroupVmInventory vmInventory, String name)
+      throws BackstayException {
+    List<GroupVmInventory.HostedVm> found = vmInventory.findByName(name);
+    if (found.size() == 1) return found.getFirst();
+    if (found.isEmpty())
+      throw new BackstayException(
+          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no virtual machine '%s'".formatted(name))
+              .found(
+                  (vmInventory.all().isEmpty()
+                          ? VmClient.NONE
+                          : Names.summarize(
+                              vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
+                      + vmInventory.describeUnknownHosts())
+              .next("see: backstay vm list"));
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
+            .found(String.join(", ", found.stream().map(vm -> vm.storage().host()).toList()))
+            .next("choose one with --host HOST"));
+  }
+
+  /** One server for each host with libvirt. No host may be missed, or its VMs would be too. */
+  static List<String> hypervisors(GroupVmInventory vmInventory) throws BackstayException {
+    Map<String, String> byHost = new TreeMap<>();
+    vmInventory
+        .replies()
+        .forEach((storage, listed) -> {
+          if (listed.hasLibvirt()) byHost.putIfAbsent(vmInventory.host(storage), storage);
+        });
+    if (!byHost.isEmpty() && vmInventory.errors().isEmpty()) return List.copyOf(byHost.values());
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.WRONG_STATE, "not all hosts can list their virtual machines")
+            .found(
+                (byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded")
+                    + vmInventory.describeUnknownHosts())
+            .next("choose a host with --host HOST"));
+  }
+
+  /** A backup makes the same changes, so it completes them if this command is interrupted. */
+  private static GroupVmInventory addVolumes(
+      ClientConnection connection, RunAwaiter runAwaiter, String selection, List<String> storages)
+      throws BackstayException, IOException, InterruptedException {
+    for (int round = 0; ; round++) {
+      CatalogView view = connection.servers().catalog();
+      GroupVmInventory vmInventory =
+          GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
+      requireListed(vmInventory, storages);
+      List<VmVolumeReconciler.Change> changes =
+          new VmVolumeReconciler(view, vmInventory.replies())
+              .nextChanges(Names.selectorPattern(selection).asMatchPredicate());
+      if (round == ROUNDS || changes.isEmpty()) return vmInventory;
+      for (VmVolumeReconciler.Change change : changes)
+        runAwaiter.follow(new RunClient(connection).start(VmChangeInputs.of(change)));
+    }
+  }
+
+  /** Without the listing, the command would report success although VMs were left out. */
+  private static void requireListed(GroupVmInventory vmInventory, List<String> storages)
+      throws BackstayException {
+    for (String storage : storages)
+      if (!vmInventory.replies().containsKey(storage)
+          || vmInventory.replies().get(storage).error().isPresent())
+        throw new BackstayException(
+            ErrorInfo.of(
+                    ErrorCode.UNREACHABLE,
+                    "%s stopped responding while its virtual machines were being added"
+                        .formatted(storage))
+                .found(
+                    "some disks may be missing, and no backup was started"
+                        + vmInventory.describeUnknownHosts())
+                .next("repeat the command; it adds only what is missing"));
+  }
+
+  private Result buildResult(
+      GroupVmInventory vmInventory, List<String> storages, String selection, List<String> warnings)
+      throws BackstayException {
+    Map<String, VmVolumes> known = vmInventory.volumes();
+    Predicate<String> isSelected = Names.selectorPattern(selection).asMatchPredicate();
+    List<String> vms = new ArrayList<>();
+    List<String> stateFiles = new ArrayList<>();
+    List<String> volumes = new ArrayList<>();
+    for (GroupVmInventory.HostedVm hostedVm : vmInventory.all()) {
+      VmInfo vmInfo = hostedVm.vm();
+      String definition = VmVolumes.volume(vmInfo.prefix(), VmDisk.DEFINITION);
+      if (!storages.contains(hostedVm.storage().name())
+          || vmInfo.coverage() != VmInfo.Coverage.INCLUDED
+          || !isSelected.test(definition)) continue;
+      if (!GroupVmInventory.isBackedUp(hostedVm, known)) {
+        warnings.add(elsewhere(vmInventory, hostedVm));
+        continue;
+      }
+      vms.add(vmInfo.name());
+      if (vm.isPresent()) stateFiles.addAll(vmInfo.stateFiles());
+      vmInfo
+          .includedDisks()
+          .forEach(disk -> volumes.add(VmVolumes.volume(vmInfo.prefix(), disk.target())));
+      volumes.add(definition);
+      for (VmInfo.Disk disk : vmInfo.disks())
+        if (disk.excluded() || disk.problem().isPresent())
+          warnings.add(
+              "%s of %s is not backed up: %s"
+                  .formatted(
+                      disk.target(),
+                      vmInfo.name(),
+                      disk.excluded() ? "it is excluded" : disk.problem().get()));
+      for (VmInfo.OmittedDevice omittedDevice : vmInfo.omissions())
+        warnings.add(
+            "%s of %s: %s"
+                .formatted(omittedDevice.part(), vmInfo.name(), omittedDevice.description()));
+    }
+    return new Result(vms, selection, volumes, stateFiles, warnings);
+  }
+
+  private String elsewhere(GroupVmInventory vmInventory, GroupVmInventory.HostedVm hostedVm)
+      throws BackstayException {
+    String name = hostedVm.vm().name();
+    String home =
+        Optional.ofNullable(vmInventory.volumes().get(hostedVm.vm().prefix()))
+            .map(own -> vmInventory.host(own.storage()))
+            .orElse("another host");
+    String problem =
+        "%s is backed up from %s, which has not confirmed that the VM has left"
+            .formatted(name, home);
+    if (vm.isEmpty()) return problem;
+    throw new BackstayException(
+        ErrorInfo.of(ErrorCode.IN_USE, problem)
+            .attempted("back up %s from %s".formatted(name, hostedVm.storage().host()))
+            .next(
+                "undefine the VM on %s and repeat the command. If that host is lost: backstay volume set %s --device %s:%s"
+                    .formatted(
+                        home,
+                        VmVolumes.volume(hostedVm.vm().prefix(), VmDisk.DEFINITION),
+                        hostedVm.storage().host(),
+                        new VmDisk(hostedVm.vm().uuid(), VmDisk.DEFINITION).pseudoPath())));
+  }
+}

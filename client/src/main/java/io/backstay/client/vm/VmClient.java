@@ -1,0 +1,263 @@
+package io.backstay.client.vm;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.PartialResult;
+import io.backstay.client.run.RunAwaiter;
+import io.backstay.client.status.StatusClient;
+import io.backstay.client.status.StatusReport;
+import io.backstay.model.BackstayException;
+import io.backstay.model.Names;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VmInfo;
+import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeRecord;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.VmCommand;
+import io.backstay.workflow.core.GrantCodec;
+import io.backstay.workflow.vm.VmDrillWorkflow;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any
+ * machine with an operator's key (rule V13).
+ */
+public final class VmClient {
+  /** Explains an empty list. */
+  public static final String NONE =
+      "no storage server sees a virtual machine. The server must run on the hypervisor, as root or as the owner of the VMs, and needs virsh";
+
+  private final ClientConnection connection;
+  private final StatusClient status;
+
+  public VmClient(ClientConnection connection, StatusClient status) {
+    this.connection = connection;
+    this.status = status;
+  }
+
+  /** What a VM's host says about it. */
+  public enum State {
+    RUNNING,
+    OFF,
+    /** The VM has backups, but its host no longer has it. */
+    GONE,
+    /** The VM has backups, and its host does not respond. */
+    UNKNOWN
+  }
+
+  /**
+   * @param sizeBytes empty if unknown
+   * @param volume the volume that has the disk's points
+   * @param newestRestorable the newest point at any archive that responds
+   * @param problem why the disk cannot be backed up now
+   */
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
+  public record DiskSummary(
+      String target,
+      Optional<Long> sizeBytes,
+      Optional<String> source,
+      boolean excluded,
+      Optional<String> volume,
+      Optional<StatusReport.NewestPoint> newestRestorable,
+      Optional<String> problem) {}
+
+  /**
+   * @param name for a VM that no host reports, the prefix of its volumes
+   * @param omissions other parts that are not backed up
+   * @param drill the last rehearsal on the VM's host
+   */
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
+  public record VmSummary(
+      String name,
+      String uuid,
+      String host,
+      State state,
+      List<DiskSummary> disks,
+      List<VmInfo.OmittedDevice> omissions,
+      Optional<VmInfo.RehearsalResult> drill) {}
+
+  /** The VMs of all hosts, and those that exist only as backups. */
+  public PartialResult<List<VmSummary>> list(Optional<String> on)
+      throws BackstayException, IOException, InterruptedException {
+    CatalogView view = connection.servers().catalog();
+    List<ServerRecord> storages = GroupVmInventory.storages(view, on);
+    GroupVmInventory vmInventory = GroupVmInventory.query(connection, view, storages);
+    Map<String, StatusReport.NewestPoint> newest = newest();
+    Map<String, VmVolumes> unseen = vmInventory.volumes();
+    Map<String, VmVolumes> known = vmInventory.volumes();
+    List<VmSummary> listed = new ArrayList<>();
+    for (GroupVmInventory.HostedVm hostedVm : vmInventory.all()) {
+      boolean isBackedUp = GroupVmInventory.isBackedUp(hostedVm, known);
+      listed.add(
+          summarize(
+              hostedVm,
+              Optional.ofNullable(isBackedUp ? unseen.remove(hostedVm.vm().prefix()) : null),
+              newest));
+    }
+    for (VmVolumes volumes : unseen.values())
+      if (on.isEmpty()
+          || storages.stream().anyMatch(server -> server.name().equals(volumes.storage())))
+        listed.add(summarizeUnreported(vmInventory, volumes, newest));
+    listed.sort(Comparator.comparing(VmSummary::name).thenComparing(VmSummary::host));
+    return new PartialResult<>(listed, vmInventory.errors());
+  }
+
+  private Map<String, StatusReport.NewestPoint> newest() throws IOException, InterruptedException {
+    Map<String, StatusReport.NewestPoint> newest = new HashMap<>();
+    for (StatusReport.Volume volume : status.report().volumes())
+      Stream.concat(volume.hops().archives().stream(), volume.hops().replicas().stream())
+          .flatMap(copy -> copy.newestRestorable().stream())
+          .max(Comparator.comparing(StatusReport.NewestPoint::time))
+          .ifPresent(point -> newest.put(volume.name(), point));
+    return newest;
+  }
+
+  private static VmSummary summarize(
+      GroupVmInventory.HostedVm hostedVm,
+      Optional<VmVolumes> volumes,
+      Map<String, StatusReport.NewestPoint> newest) {
+    VmInfo vm = hostedVm.vm();
+    List<DiskSummary> disks = new ArrayList<>();
+    for (VmInfo.Disk disk : vm.disks()) {
+      Optional<String> volume =
+          volumes.map(own -> own.disks().get(disk.target())).map(VolumeRecord::volume);
+      disks.add(
+          new DiskSummary(
+              disk.target(),
+              disk.sizeBytes(),
+              disk.source(),
+              disk.excluded() || vm.coverage() == VmInfo.Coverage.EXCLUDED,
+              volume,
+              volume.map(newest::get),
+              disk.problem()));
+    }
+    return new VmSummary(
+        vm.name(),
+        vm.uuid(),
+        hostedVm.storage().host(),
+        vm.running() ? State.RUNNING : State.OFF,
+        disks,
+        volumes.map(_ -> vm.omissions()).orElse(List.of()),
+        volumes.flatMap(_ -> vm.rehearsal()));
+  }
+
+  private static VmSummary summarizeUnreported(
+      GroupVmInventory vmInventory,
+      VmVolumes volumes,
+      Map<String, StatusReport.NewestPoint> newest) {
+    List<DiskSummary> disks = new ArrayList<>();
+    volumes
+        .disks()
+        .forEach((target, record) ->
+            disks.add(
+                new DiskSummary(
+                    target,
+                    Optional.of(record.sizeBytes()),
+                    Optional.empty(),
+                    false,
+                    Optional.of(record.volume()),
+                    Optional.ofNullable(newest.get(record.volume())),
+                    Optional.empty())));
+    boolean isKnown =
+        Optional.ofNullable(vmInventory.replies().get(volumes.storage()))
+            .filter(all -> all.error().isEmpty())
+            .isPresent();
+    return new VmSummary(
+        volumes.prefix(),
+        volumes.uuid(),
+        vmInventory.host(volumes.storage()),
+        isKnown ? State.GONE : State.UNKNOWN,
+        disks,
+        List.of(),
+        Optional.empty());
+  }
+
+  /**
+   * Adds the volumes and, if the request has a policy, that policy and a first backup.
+   *
+   * @param warn receives the warnings before the backup begins
+   * @throws BackstayException {@code unsupported} if a disk of the one named VM cannot be read
+   */
+  public AddVmRequest.Result add(AddVmRequest request, RunAwaiter runAwaiter, Consumer<String> warn)
+      throws BackstayException, IOException, InterruptedException {
+    return request.execute(connection, runAwaiter, warn);
+  }
+
+  /**
+   * @param vm empty if new VMs are no longer added
+   */
+  public record ExcludeResult(
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> vm, List<String> hosts) {}
+
+  /**
+   * Stops backing up a VM, which need not exist any more. Its points are kept.
+   *
+   * @param vm name or UUID; empty to stop adding the VMs that are defined later
+   */
+  public ExcludeResult exclude(Optional<String> vm, Optional<String> on)
+      throws BackstayException, IOException, InterruptedException {
+    CatalogView view = connection.servers().catalog();
+    GroupVmInventory vmInventory =
+        GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, on));
+    List<String> storages;
+    Optional<String> uuid = Optional.empty();
+    if (vm.isEmpty()) storages = AddVmRequest.hypervisors(vmInventory);
+    else if (vmInventory.findByName(vm.get()).isEmpty()) {
+      VmVolumes gone = new VmNameResolver(connection, vmInventory, Optional.empty()).find(vm.get());
+      storages = List.of(gone.storage());
+      uuid = Optional.of(gone.uuid());
+    } else {
+      GroupVmInventory.HostedVm hostedVm = AddVmRequest.find(vmInventory, vm.get());
+      storages = List.of(hostedVm.storage().name());
+      uuid = Optional.of(hostedVm.vm().uuid());
+    }
+    for (String storage : storages)
+      connection.servers().send(storage, new VmCommand.ExcludeVm(uuid, vm.orElse("")));
+    return new ExcludeResult(vm, storages.stream().map(vmInventory::host).toList());
+  }
+
+  /**
+   * Checks a restore without changing anything. Show the preview's host resources and {@code
+   * whyCopy} to the user before starting the run, because starting approves them.
+   */
+  public RestoreVmRequest.PreparedRestore previewRestore(RestoreVmRequest restore)
+      throws BackstayException, IOException, InterruptedException {
+    return restore.prepare(connection);
+  }
+
+  /**
+   * The input of a rehearsal.
+   *
+   * @param on the host; empty for the VM's own
+   * @see VmDrill.Input the other parameters
+   */
+  public VmDrillWorkflow.Input drillInput(
+      String vm, Optional<String> on, String directory, String timeout)
+      throws BackstayException, IOException, InterruptedException {
+    CatalogView view = connection.servers().catalog();
+    GroupVmInventory vmInventory =
+        GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
+    VmVolumes volumes = new VmNameResolver(connection, vmInventory, Optional.empty()).find(vm);
+    String storage =
+        on.isPresent() ? GroupVmInventory.storages(view, on).getFirst().name() : volumes.storage();
+    var access =
+        new VmReadPermission(
+            connection.groupId(), Names.VM + volumes.prefix(), Optional.of(storage));
+    return new VmDrillWorkflow.Input(
+        volumes.definition().volume(),
+        storage,
+        directory,
+        timeout,
+        GrantCodec.encode(connection.signer().sign(access)));
+  }
+}

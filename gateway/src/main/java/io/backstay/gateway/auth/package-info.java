@@ -1,0 +1,2 @@
+/** Exchanges links for tokens, and verifies tokens. */
+package io.backstay.gateway.auth;

@@ -1,2 +1,0 @@
-/** Exchanges links for tokens, and verifies tokens. */
-package io.backstay.gateway.pass;

@@ -1,0 +1,283 @@
+package io.backstay.archive.ingest;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.DiffDestination;
+import io.backstay.archive.points.StaleVolumeDetector;
+import io.backstay.diff.DiffChecksums;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.LogSession;
+import io.backstay.model.Role;
+import io.backstay.model.ShippingSettings;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeRecord;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.BufferPool;
+import io.backstay.platform.NoSpaceException;
+import io.backstay.pool.NoRedundancyException;
+import io.backstay.server.RoleCheck;
+import io.backstay.server.ServerContext;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Channel;
+import io.backstay.wire.Frame;
+import io.backstay.wire.Message;
+import io.backstay.wire.Message.WdiffVerdict.Verdict;
+import io.backstay.wire.Payload;
+import io.backstay.wire.Peer;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Receives the diffs of a volume from any proxy, in any order (rule X2). {@link Message.OpenWdiffs}
+ * describes the messages. Diffs that are already stored are not received again.
+ */
+public final class DiffIngest {
+  private static final Logger LOG = LoggerFactory.getLogger(DiffIngest.class);
+
+  /** Maximum number of sessions for which no image has arrived yet. */
+  private static final int PENDING_MAX = 100;
+
+  private final ServerContext context;
+  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final DiffDestination diffs;
+  private final StaleVolumeDetector staleVolumes;
+
+  public DiffIngest(
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolume> store,
+      DiffDestination diffs,
+      StaleVolumeDetector staleVolumes) {
+    this.staleVolumes = staleVolumes;
+    this.context = context;
+    this.store = store;
+    this.diffs = diffs;
+  }
+
+  /** Handles the whole conversation, until the proxy closes it. */
+  public void serve(Channel channel, Message.OpenWdiffs open)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeRecord theirs = context.recordVerifier().verify(open.record());
+    authorise(channel.peer(), theirs);
+    String volume = theirs.volume();
+    staleVolumes.quarantine(open.record(), theirs);
+    Optional<SignedContent> newer = exchangeRecords(theirs, open.record());
+    long known = recordVersion(store.get(volume));
+    channel.send(Frame.of(new Message.WdiffsReady(newer)));
+    while (true) {
+      Frame frame = channel.receive();
+      // Check again: the proxy may have been removed from the volume since its record was issued.
+      Optional<VolumeRecord> newest = store.get(volume).record();
+      if (newest.isPresent()) authorise(channel.peer(), newest.get());
+      switch (frame.message()) {
+        case Message.WdiffOffer offer -> handleOffer(channel, volume, known, offer);
+        case Message.WdiffIdle idle ->
+            diffs.recordQuiet(volume, idle.session(), idle.gid(), clampToNow(idle.at()));
+        case Message other -> {
+          frame.payload().close();
+          throw new IOException("unexpected message in a wdiff transfer: " + other.description());
+        }
+      }
+    }
+  }
+
+  /** Replaces a future time with now; otherwise the volume would look up to date forever. */
+  private Instant clampToNow(Instant reported) {
+    Instant now = context.env().now();
+    return reported.isAfter(now) ? now : reported;
+  }
+
+  /**
+   * A proxy or another archive may send diffs only if the volume's record lists both the sender and
+   * this archive (rule K5).
+   */
+  private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
+    RoleCheck.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
+    if (store.get(record.volume()).record().isEmpty())
+      throw new BackstayException(
+          ErrorCode.UNKNOWN_VOLUME,
+          "volume %s is not stored on this archive".formatted(record.volume()));
+    boolean known =
+        peer.role() == Role.ARCHIVE
+            ? record.allArchives().containsAll(List.of(peer.name(), context.config().name()))
+            : record.shipping().isPresent()
+                && record.shipping().get().allProxies().contains(peer.name())
+                && record.archives().contains(context.config().name());
+    if (known) return;
+    throw new BackstayException(
+        ErrorInfo.of(
+                ErrorCode.NOT_AUTHORISED, "the sender is not allowed to send diffs for this volume")
+            .attempted(
+                "send diffs of %s from %s to %s"
+                    .formatted(record.volume(), peer.name(), context.config().name()))
+            .found(
+                "the volume record lists proxies %s and archives %s"
+                    .formatted(
+                        record.shipping().map(ShippingSettings::allProxies).orElse(List.of()),
+                        record.allArchives())));
+  }
+
+  /** Exchanges records; both sides keep the newer one (rule M3). */
+  private Optional<SignedContent> exchangeRecords(VolumeRecord theirs, SignedContent signed)
+      throws IOException {
+    ArchiveVolume after =
+        store.update(theirs.volume(), before -> before.withNewerRecord(signed, theirs));
+    return recordVersion(after) > theirs.version() ? after.signed() : Optional.empty();
+  }
+
+  private static long recordVersion(ArchiveVolume volume) {
+    return volume.record().map(VolumeRecord::version).orElse(0L);
+  }
+
+  /**
+   * @param known version of the newest record that the proxy has received in this conversation
+   */
+  private void handleOffer(Channel channel, String volume, long known, Message.WdiffOffer offer)
+      throws BackstayException, IOException, InterruptedException {
+    DiffSidecar sidecar = DiffSidecar.decode("an offered sidecar", offer.sidecar().toArray());
+    if (!sidecar.volume().equals(volume))
+      throw new IOException(
+          "received a diff for %s in a transfer for %s".formatted(sidecar.volume(), volume));
+    requirePlausible(store.get(volume), sidecar);
+    OfferResponse offerResponse = evaluateOffer(volume, known, sidecar);
+    if (offerResponse.verdict == Verdict.ACCEPT) {
+      expectSession(volume, sidecar.session());
+      sendVerdict(channel, sidecar, offerResponse);
+      offerResponse = receive(channel, volume, sidecar);
+    }
+    sendVerdict(channel, sidecar, offerResponse);
+  }
+
+  /** Rejects implausible diffs, because one bad diff could block all later ones (rule U9). */
+  private static void requirePlausible(ArchiveVolume known, DiffSidecar sidecar)
+      throws IOException {
+    int session = sidecar.session().number();
+    long gid = Math.max(sidecar.endCut().gid(), sidecar.session().firstGid().orElse(0L));
+    boolean isNew = known.isLogged() && known.sessions().find(session).isEmpty();
+    if (known.isPlausible(session, gid)
+        && !(isNew && known.sessions().pending().size() >= PENDING_MAX)) return;
+    throw new IOException(
+        "a diff from session %d that ends at gid %d is too far ahead of gid %d"
+            .formatted(session, gid, known.nextGid()));
+  }
+
+  private record OfferResponse(Verdict verdict, String detail) {}
+
+  private static void sendVerdict(Channel channel, DiffSidecar sidecar, OfferResponse offerResponse)
+      throws IOException, InterruptedException {
+    channel.send(
+        Frame.of(
+            new Message.WdiffVerdict(
+                sidecar.session().number(),
+                sidecar.endCut().gid(),
+                offerResponse.verdict,
+                offerResponse.detail)));
+  }
+
+  private OfferResponse evaluateOffer(String volume, long knownVersion, DiffSidecar sidecar)
+      throws IOException {
+    ArchiveVolume known = store.get(volume);
+    if (known.record().isEmpty())
+      return new OfferResponse(Verdict.UNKNOWN_VOLUME, "it was cleared");
+    if (recordVersion(known) > knownVersion)
+      return new OfferResponse(Verdict.NEWER_RECORD, "version " + recordVersion(known));
+    if (sidecar.recordVersion() < known.record().get().createdVersion().orElse(0L))
+      return new OfferResponse(
+          Verdict.CLOSED_SESSION, "it belongs to an earlier volume with this name");
+    // A diff that the archive already has counts as stored, even if its session has ended.
+    Verdict verdict = diffs.evaluateOffer(volume, sidecar);
+    if (verdict != Verdict.ACCEPT)
+      return new OfferResponse(verdict, diffs.describeVerdict(volume, sidecar));
+    LogSession session = sidecar.session();
+    if (known.sessions().isClosed(session) || diffs.hasConflictingSession(volume, session))
+      return new OfferResponse(
+          Verdict.CLOSED_SESSION, "%s is closed, or belongs to another log".formatted(session));
+    if (sidecar.volumeBytes() > known.record().get().sizeBytes())
+      return new OfferResponse(
+          Verdict.TOO_SMALL,
+          "the volume size is %d bytes on this archive, but %d bytes in the diff"
+              .formatted(known.record().get().sizeBytes(), sidecar.volumeBytes()));
+    try {
+      store.directory(volume).requireSpace(sidecar.fileBytes());
+    } catch (NoSpaceException | NoRedundancyException e) {
+      return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
+    }
+    return new OfferResponse(Verdict.ACCEPT, "");
+  }
+
+  /** Records the session durably, before its first diff is stored (rule M2). */
+  private void expectSession(String volume, LogSession session) throws IOException {
+    boolean isExpected =
+        store
+            .get(volume)
+            .sessions()
+            .find(session.number())
+            .filter(logSession -> logSession.uuid().equals(session.uuid()))
+            .isPresent();
+    if (isExpected) return;
+    ArchiveVolume after = store.update(volume, before -> before.withPendingSession(session));
+    if (after.sessions().find(session.number()).isPresent())
+      LOG.info("volume {}: accepting diffs of {}", volume, session);
+  }
+
+  /**
+   * Receives the data and verifies it against the offer. A {@code HAVE_IT} reply means that the
+   * diff is durable.
+   */
+  private OfferResponse receive(Channel channel, String volume, DiffSidecar sidecar)
+      throws IOException, InterruptedException {
+    Optional<String> fault = Optional.empty();
+    Optional<NoSpaceException> full = Optional.empty();
+    DiffChecksums.StreamVerifier offered = new DiffChecksums(sidecar).new StreamVerifier();
+    try (BufferPool.Lease lease = context.bufferPool().acquire();
+        DiffDestination.IncomingDiff incomingDiff =
+            diffs.beginReceive(volume, sidecar, lease.buffer())) {
+      for (long at = 0; at < sidecar.fileBytes(); ) {
+        try (Payload payload = piece(channel, sidecar, at)) {
+          boolean damaged =
+              payload.firstDamagedBlock() >= 0
+                  || !Arrays.stream(payload.checksums()).allMatch(offered::verifyNext);
+          if (damaged && fault.isEmpty()) fault = Optional.of("damaged data at byte " + at);
+          // After an error, read and discard the remaining data, so that the proxy gets the reply.
+          if (fault.isEmpty() && full.isEmpty()) {
+            try {
+              incomingDiff.write(at, payload.bytes());
+            } catch (NoSpaceException e) {
+              full = Optional.of(e);
+            }
+          }
+          at += payload.sizeBytes();
+        }
+      }
+      if (fault.isPresent()) return new OfferResponse(Verdict.DAMAGED, fault.get());
+      if (full.isPresent()) return new OfferResponse(Verdict.NO_SPACE, full.get().getMessage());
+      incomingDiff.commit();
+      return new OfferResponse(Verdict.HAVE_IT, "");
+    } catch (NoSpaceException e) {
+      return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
+    }
+  }
+
+  private static Payload piece(Channel channel, DiffSidecar sidecar, long at)
+      throws IOException, InterruptedException {
+    Frame frame = channel.receive();
+    boolean right =
+        frame.message() instanceof Message.WdiffPiece(long offset)
+            && offset == at
+            && frame.payload().sizeBytes() > 0
+            && frame.payload().sizeBytes() <= sidecar.fileBytes() - at
+            && (frame.payload().sizeBytes() % Payload.CHECKSUM_BLOCK == 0
+                || at + frame.payload().sizeBytes() == sidecar.fileBytes());
+    if (right) return frame.payload();
+    int bytes = frame.payload().sizeBytes();
+    frame.payload().close();
+    throw new IOException(
+        "expected wdiff data starting at byte %d of %d; got %s with %d bytes"
+            .formatted(at, sidecar.fileBytes(), frame.message().description(), bytes));
+  }
+}

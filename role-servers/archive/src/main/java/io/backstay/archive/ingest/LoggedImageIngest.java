@@ -1,0 +1,76 @@
+package io.backstay.archive.ingest;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.points.ArchiveContext;
+import io.backstay.model.Cut;
+import io.backstay.model.Point;
+import io.backstay.wire.Message;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Receives the image of a logged volume from its storage server while clients write to the volume.
+ * Applying the log from the start cut makes the image consistent (rule X4).
+ */
+class LoggedImageIngest extends ImageIngest {
+  final Message.LogOrigin origin;
+
+  LoggedImageIngest(ArchiveContext archive, Message.OpenImage open, Message.LogOrigin origin)
+      throws IOException {
+    super(archive, open);
+    this.origin = origin;
+  }
+
+  @Override
+  final boolean canResume(PartialImage old) {
+    return old.origin().isPresent();
+  }
+
+  /** True if the session is unchanged and its stored diffs have no gaps. */
+  @Override
+  boolean isStillValid(PartialImage old) throws IOException {
+    Message.LogOrigin begun = old.origin().orElseThrow();
+    return begun.session().uuid().equals(origin.session().uuid())
+        && archive
+            .diffStores()
+            .isContinuousFrom(open.volume(), origin.session(), begun.begin().gid());
+  }
+
+  @Override
+  final Function<ArchiveVolume, ImageRecord> complete(
+      PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException {
+    CutRange base = cutRange(partial.origin().orElseThrow(), end);
+    ImageRecord image =
+        new ImageRecord(
+            partial.serial(),
+            open.operation(),
+            point(base, partial.sizeBytes(), storedBytes, end.proof()),
+            base);
+    return _ -> image;
+  }
+
+  Point point(CutRange base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
+    return new Point(
+        base.end().gid(),
+        base.end().time(),
+        Optional.empty(),
+        base.snap().isClean(),
+        sizeBytes,
+        storedBytes,
+        proof);
+  }
+
+  private static CutRange cutRange(Message.LogOrigin origin, Message.ImageEnd end)
+      throws IOException {
+    Cut last =
+        end.end().orElseThrow(() -> new IOException("the image of a logged volume has no end cut"));
+    if (last.session() != origin.session().number() || last.gid() < origin.begin().gid())
+      throw new IOException(
+          "an image that begins at %s cannot end at %s".formatted(origin.begin(), last));
+    return new CutRange(origin.session(), origin.begin(), last);
+  }
+}

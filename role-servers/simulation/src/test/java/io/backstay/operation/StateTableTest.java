@@ -1,0 +1,68 @@
+package io.backstay.operation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ConcurrencyRules;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.OperationKind;
+import io.backstay.storage.StorageVolumeMetadata;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class StateTableTest {
+  @Test
+  void everyTransitionOfTheTablesIsAdmittedAndEverythingElseIsRefusedByName()
+      throws BackstayException {
+    visit(StorageVolumeMetadata.PLAIN, StorageVolumeMetadata.State.values());
+    visit(StorageVolumeMetadata.LOGGED, StorageVolumeMetadata.State.values());
+    visit(ArchiveVolume.TABLE, ArchiveVolume.State.values());
+  }
+
+  private static <S extends Enum<S>> void visit(StateTable<S> table, S[] states)
+      throws BackstayException {
+    for (S state : states) {
+      for (OperationKind kind : OperationKind.values()) {
+        if (table.findTransition(state, kind).isPresent()) {
+          assertThat(table.admit("v", state, kind, List.of()).from()).isEqualTo(state);
+        } else {
+          assertThatThrownBy(() -> table.admit("v", state, kind, List.of()))
+              .isInstanceOf(BackstayException.class)
+              .hasMessageContaining(state.name());
+        }
+      }
+    }
+  }
+
+  @Test
+  void aRunningOperationExcludesOthersAccordingToTheTableOfRuleK2() {
+    for (OperationKind running : OperationKind.values()) {
+      for (StateTable.Transition<ArchiveVolume.State> transition :
+          ArchiveVolume.TABLE.transitions()) {
+        if (ConcurrencyRules.canRunConcurrently(transition.operation(), running)) continue;
+        boolean waits = List.of(transition.operation(), running).contains(OperationKind.RETAIN);
+        ErrorCode code = waits ? ErrorCode.BUSY : ErrorCode.WRONG_STATE;
+        assertThatThrownBy(() ->
+                ArchiveVolume.TABLE.admit(
+                    "v", transition.from(), transition.operation(), List.of(running)))
+            .isInstanceOfSatisfying(
+                BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(code))
+            .hasMessageContaining(running.externalName());
+      }
+    }
+  }
+
+  @Test
+  void exclusionIsSymmetricAndEveryReservingOperationExcludesItself() {
+    for (OperationKind kind : OperationKind.values()) {
+      for (OperationKind other : OperationKind.values()) {
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, other))
+            .isEqualTo(ConcurrencyRules.canRunConcurrently(other, kind));
+      }
+      if (ConcurrencyRules.needsReservation(kind))
+        assertThat(ConcurrencyRules.canRunConcurrently(kind, kind)).isFalse();
+    }
+  }
+}

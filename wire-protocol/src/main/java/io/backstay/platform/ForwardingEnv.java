@@ -1,0 +1,50 @@
+package io.backstay.platform;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+
+/** A {@link Env} that delegates to another one, except for methods that a subclass overrides. */
+public abstract class ForwardingEnv implements Env {
+  protected final Env delegate;
+
+  protected ForwardingEnv(Env delegate) {
+    this.delegate = delegate;
+  }
+
+  @Override
+  public Instant now() {
+    return delegate.now();
+  }
+
+  @Override
+  public long nanoTime() {
+    return delegate.nanoTime();
+  }
+
+  @Override
+  public void sleep(Duration duration) throws InterruptedException {
+    delegate.sleep(duration);
+  }
+
+  @Override
+  public WakeSignal newSignal() {
+    return delegate.newSignal();
+  }
+
+  @Override
+  public Thread fork(String name, Runnable body) {
+    return delegate.fork(name, body);
+  }
+
+  @Override
+  public Optional<TaskMonitor> taskMonitor() {
+    return delegate.taskMonitor();
+  }
+
+  @Override
+  public RandomGenerator random() {
+    return delegate.random();
+  }
+}

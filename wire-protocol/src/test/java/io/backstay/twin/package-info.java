@@ -1,9 +1,0 @@
-/**
- * In-memory implementations of the interfaces in {@code io.backstay.seam}: one host's disks ({@link
- * io.backstay.twin.MemoryDisk}) and the network between hosts ({@link
- * io.backstay.twin.MemoryNetworkFabric}). They behave like the real ones. Where the real behaviour
- * is undefined, for example for bytes that were not flushed, a seeded random source decides. They
- * start no threads, read no clock and iterate in a fixed order, so the same seed always gives the
- * same run.
- */
-package io.backstay.twin;
